@@ -601,7 +601,7 @@ fn unsafe_is_forbidden_where_it_is_not_needed() {
         .collect();
     roots.push("src/main.rs".into());
     for name in roots {
-        if !text(name)
+        if !text(&name)
             .lines()
             .any(|line| line == "#![forbid(unsafe_code)]")
         {
