@@ -30,13 +30,13 @@ pub struct Command {
 const REFUSED: &[(&str, &str)] = &[
     (
         "attach",
-        "the API server here has no attach subresource for simulated containers",
+        "the API server has no attach subresource for simulated containers",
     ),
     ("cp", "copy with 'kubectl exec POD -- cat FILE' instead"),
-    ("debug", "ephemeral containers are not run here"),
-    ("kustomize", "kustomizations are not built here"),
-    ("plugin", "plugins are not searched for"),
-    ("port-forward", "ports of Pods are not forwarded here"),
+    ("debug", "ephemeral containers are not implemented"),
+    ("kustomize", "it can't build kustomizations"),
+    ("plugin", "it doesn't load plugins"),
+    ("port-forward", "port forwarding is not implemented"),
     ("proxy", "use 'kubectl get --raw PATH' instead"),
     ("alpha", "there are no alpha commands"),
     (
@@ -45,7 +45,7 @@ const REFUSED: &[(&str, &str)] = &[
     ),
     (
         "cluster-info dump",
-        "use 'kubectl get' and 'kubectl logs' for what is wanted",
+        "use 'kubectl get' and 'kubectl logs' instead",
     ),
 ];
 

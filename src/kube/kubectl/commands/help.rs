@@ -124,9 +124,9 @@ mod tests {
         let text = help("create namespace");
         let parts = [
             "Create a namespace with the specified name.\n\nAliases:\nnamespace, ns\n",
-            "\nExamples:\n  # A namespace\n  kubectl create namespace shop\n\n  # Its manifest only\n",
-            "\nOptions:\n    --allow-missing-template-keys=true:\n        With -o jsonpath: ",
-            "\n\n    -o, --output='':\n        How the object is printed: ",
+            "\nExamples:\n  # Create a namespace\n  kubectl create namespace shop\n\n  # Only print the manifest\n",
+            "\nOptions:\n    --allow-missing-template-keys=true:\n        With -o jsonpath, ",
+            "\n\n    -o, --output='':\n        Output format: ",
             "\nUsage:\n  kubectl create namespace NAME [options]\n\nUse \"kubectl options\" for a list",
         ];
         let mut rest = text.as_str();
