@@ -327,7 +327,7 @@ fn daemons_run_on_every_node_that_they_fit() {
         &[
             "nginx:1.28",
             "nginx:1.27",
-            "older revisions of a DaemonSet are not part of kubedrill",
+            "older revisions of a DaemonSet are not available",
         ],
     );
     assert_eq!(section(&text, "gone").lines().next(), Some(""), "{text}");

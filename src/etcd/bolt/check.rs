@@ -209,7 +209,7 @@ impl Check<'_> {
                     listed = Some(ids);
                 }
                 Err(error) => {
-                    self.report(page, Problem::Damaged(format!("the free list: {error}")));
+                    self.report(page, Problem::Damaged(format!("freelist: {error}")));
                     complete = false;
                 }
             }
@@ -409,13 +409,14 @@ impl Check<'_> {
                     self.leaf(&inline, id, Range::default(), &mut buckets);
                     self.shown = shown;
                     if !buckets.is_empty() {
-                        let text = format!("key[{index}] is an inline bucket with buckets in it");
+                        let text =
+                            format!("key[{index}] is an inline bucket that contains buckets");
                         self.report(id, Problem::Damaged(text));
                     }
                     found(Tree::Inline(inline));
                 }
                 Ok(_) => {
-                    let text = format!("key[{index}] is an inline bucket, but a branch");
+                    let text = format!("key[{index}] is an inline bucket with a branch page");
                     self.report(id, Problem::Damaged(text));
                 }
                 Err(damage) => {

@@ -125,7 +125,7 @@ fn check_freed(ledger: &mut Ledger<'_>) -> Result<()> {
             return Err(ledger.pager.corrupt(
                 id,
                 "a page in use to have one owner",
-                "that it is free or shared",
+                "a free or shared page",
             ));
         }
         end = start + len;

@@ -368,7 +368,7 @@ impl<'tx> Cursor<'tx> {
             self.place = Place::Unset;
             return Err(self.tree.pager.corrupt(
                 id,
-                "keys to rise from leaf to leaf",
+                "keys to increase from leaf to leaf",
                 "a key that is out of order",
             ));
         }

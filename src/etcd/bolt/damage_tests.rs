@@ -262,10 +262,7 @@ fn a_tree_that_runs_in_a_circle_is_named() {
     let tx = db.begin_read().unwrap();
     let bucket = tx.bucket(b"flat").unwrap().unwrap();
     let error = bucket.cursor().first().unwrap_err();
-    assert!(
-        error.to_string().contains("must run in a circle"),
-        "{error}"
-    );
+    assert!(error.to_string().contains("implies a cycle"), "{error}");
     assert!(bucket.get(b"x").is_err());
     let found: Vec<String> = check(&tx).iter().map(ToString::to_string).collect();
     let expected = format!("page {root}: multiple references (stack: [{root} {root}])");

@@ -78,7 +78,7 @@ pub enum Error {
     /// An earlier commit failed at a point after which nobody can know what
     /// the disk holds; the file has to be opened again.
     #[error(
-        "{file}: an earlier commit could not be made durable, so no more writes are taken; open the database again"
+        "{file}: writes are disabled because an earlier commit could not be synced; reopen the database"
     )]
     Poisoned {
         /// The file.

@@ -280,7 +280,7 @@ pub(crate) fn too_deep(pager: &Pager, page: u64) -> Error {
     pager.corrupt(
         page,
         format!("a tree of at most {MAX_DEPTH} levels"),
-        "a deeper one, which must run in a circle",
+        "a deeper one, which implies a cycle",
     )
 }
 

@@ -25,7 +25,7 @@ pub(crate) fn open(
         action: action.to_owned(),
         source,
     };
-    let len = disk.len().map_err(|e| failed("measure the file", e))?;
+    let len = disk.len().map_err(|e| failed("get the file size", e))?;
     let fresh =
         len == 0 || interrupted_creation(&*disk, len, wanted).map_err(|e| failed("read", e))?;
     if fresh {
@@ -59,9 +59,7 @@ fn page_size(options: &Options) -> Result<usize> {
         0 => Ok(DEFAULT_PAGE_SIZE),
         size if possible_page_size(size) => Ok(size),
         size => Err(Error::Argument {
-            what: format!(
-                "a page size of {size} bytes cannot be: use a power of two from 1024 to 16777216"
-            ),
+            what: format!("invalid page size {size}: must be a power of two from 1024 to 16777216"),
         }),
     }
 }
@@ -180,7 +178,7 @@ fn check_meta(pager: &Pager, meta: &Meta) -> Result<()> {
         return Err(pager.corrupt(
             page,
             format!(
-                "a file of {} pages of {} bytes, as the meta page says",
+                "a file of {} pages of {} bytes, according to the meta page",
                 meta.high_water, meta.page_size
             ),
             format!("{} bytes", pager.file_len()),
@@ -189,8 +187,8 @@ fn check_meta(pager: &Pager, meta: &Meta) -> Result<()> {
     if meta.txid == u64::MAX {
         return Err(pager.corrupt(
             page,
-            "a number that commits can follow",
-            "the last number there is",
+            "a transaction ID that can be incremented",
+            "the maximum value",
         ));
     }
     pager.check_bounds(meta.root.root, meta.high_water)
@@ -215,7 +213,11 @@ pub(crate) fn load_freelist(pager: &Pager, meta: &Meta) -> Result<(Freelist, Opt
     let own = meta.freelist..=meta.freelist.saturating_add(overflow.into());
     let reached = scan::reachable(pager, meta)?;
     if let Some(id) = own.clone().find(|id| reached.contains(*id)) {
-        return Err(pager.corrupt(id, "a page of the free list alone", "one of a tree too"));
+        return Err(pager.corrupt(
+            id,
+            "a page used only by the freelist",
+            "one that a tree also uses",
+        ));
     }
     let free = reached.missing().filter(|id| !own.contains(id));
     Ok((Freelist::from_ids(free), place))

@@ -60,7 +60,7 @@ impl Pager {
         let len = pager
             .disk
             .len()
-            .map_err(|e| pager.io("measure the file", e))?;
+            .map_err(|e| pager.io("get the file size", e))?;
         pager.file_len.store(len, Ordering::Release);
         Ok(pager)
     }

@@ -73,7 +73,7 @@ impl ReadTx {
     /// lower. Returns the bytes written, always [`ReadTx::size_bytes`].
     pub fn write_to(&self, out: &mut dyn Write) -> Result<u64> {
         let pager = &self.inner.pager;
-        let failed = |source| pager.io("write the copy of", source);
+        let failed = |source| pager.io("write the copy", source);
         let mut page = vec![0; pager.page_size];
         for id in 0..2 {
             page.fill(0);

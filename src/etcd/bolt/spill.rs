@@ -155,8 +155,8 @@ fn merge(
         _ => {
             return Err(pager.corrupt(
                 parent,
-                "all children of a branch to be of one kind",
-                "a leaf beside a branch",
+                "all children of a branch to have the same type",
+                "both a leaf and a branch",
             ));
         }
     }

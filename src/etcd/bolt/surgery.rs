@@ -124,7 +124,7 @@ impl RawFile {
         let metadata = self.file.metadata();
         metadata
             .map(|m| m.len())
-            .map_err(|e| self.io("measure the file".into(), e))
+            .map_err(|e| self.io("get the file size".into(), e))
     }
 
     /// True if the file has no bytes.
@@ -187,7 +187,7 @@ impl RawFile {
         let pages = (data.len() / self.page_size) as u64;
         if data.is_empty() || !data.len().is_multiple_of(self.page_size) {
             return Err(self.argument(format!(
-                "{} bytes are no whole number of pages of {} bytes",
+                "{} bytes is not a multiple of the page size, {} bytes",
                 data.len(),
                 self.page_size
             )));
@@ -263,7 +263,7 @@ impl RawFile {
         match page.data.get(at) {
             Some(byte) => self.write_bytes(id, at, &[byte ^ mask]),
             None => Err(self.argument(format!(
-                "page {id} has {} bytes, there is no byte {at}",
+                "page {id} has {} bytes; offset {at} is out of range",
                 page.data.len()
             ))),
         }
@@ -317,7 +317,7 @@ impl RawFile {
         let end = end.unwrap_or(page.len());
         if start >= end || end > page.len() {
             return Err(self.argument(format!(
-                "elements {start} to {end} are no range within the {} elements of page {id}",
+                "elements {start} to {end} are not a valid range of the {} elements in page {id}",
                 page.len()
             )));
         }
@@ -338,7 +338,7 @@ impl RawFile {
         let (active, _) = self.active_meta()?;
         let other = 1 - active;
         if let Err(fault) = self.metas()?[other as usize] {
-            return Err(self.argument(format!("meta page {other} cannot take over: {fault}")));
+            return Err(self.argument(format!("cannot revert to meta page {other}: {fault}")));
         }
         self.copy_page(other, active)
     }

@@ -18,7 +18,7 @@ pub mod code {
 
 /// The end of a command that failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{}", message.as_deref().unwrap_or("the command failed and has said why"))]
+#[error("{}", message.as_deref().unwrap_or("the command failed; see the error above"))]
 pub struct Exit {
     /// The process's exit status.
     pub code: u8,

@@ -161,7 +161,7 @@ impl Store {
             return Ok(Response::Alarm(response));
         }
         Err(Error::Unsupported(
-            "a request of a kind that etcd 3.5 does not know".into(),
+            "a request type unknown to etcd 3.5".into(),
         ))
     }
 
@@ -327,7 +327,7 @@ impl Store {
                 } else if !membership.removed.contains(&id) {
                     return Err(Error::BadEntry {
                         index,
-                        detail: format!("it is about member {id:x}, which is not in the cluster"),
+                        detail: format!("member {id:x} is not in the cluster"),
                     });
                 }
             }

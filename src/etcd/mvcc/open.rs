@@ -187,7 +187,7 @@ fn number(tx: &bolt::ReadTx, bucket: &[u8], key: &[u8]) -> Result<u64> {
     };
     let bytes = value[..].try_into().map_err(|_| {
         let name = String::from_utf8_lossy(bucket).into_owned();
-        damaged(&name, "a number of 8 bytes", &format!("{value:02x?}"))
+        damaged(&name, "an 8-byte number", &format!("{value:02x?}"))
     })?;
     Ok(u64::from_be_bytes(bytes))
 }

@@ -107,7 +107,7 @@ pub(crate) fn resolve(disk: &bolt::ReadTx, found: Found) -> Result<KeyValue> {
             };
             value.ok_or_else(|| {
                 Error::Damaged(format!(
-                    "bucket `key` lacks revision {}_{}, which the key index names",
+                    "revision {}_{} is in the key index but missing from bucket `key`",
                     rev.main, rev.sub
                 ))
             })?

@@ -272,7 +272,7 @@ pub fn parse(document: &[u8]) -> Result<Cluster> {
     };
     let id = |name: &str| {
         u64::from_str_radix(name, 16)
-            .map_err(|_| Error::V2Store(format!("{name:?} is not the id of a member")))
+            .map_err(|_| Error::V2Store(format!("{name:?} is not a valid member ID")))
     };
     for (name, node) in cluster
         .child("members")

@@ -25,7 +25,7 @@ pub struct Validity {
 #[derive(Debug, thiserror::Error)]
 pub enum CertificateError {
     /// A text that is no certificate; with whose it was said to be.
-    #[error("{0} is no certificate: {1}")]
+    #[error("{0} is invalid: {1}")]
     Unreadable(&'static str, String),
     #[error("{0}")]
     Issue(#[from] rcgen::Error),
@@ -39,7 +39,7 @@ fn der(pem: &str, whose: &'static str) -> Result<Vec<u8>, CertificateError> {
 
 fn time(seconds: i64) -> Result<time::OffsetDateTime, CertificateError> {
     time::OffsetDateTime::from_unix_timestamp(seconds)
-        .map_err(|error| CertificateError::Unreadable("the new validity", error.to_string()))
+        .map_err(|error| CertificateError::Unreadable("the new validity period", error.to_string()))
 }
 
 /// Common name and organisations, in the order in which kubeadm writes them.
@@ -105,9 +105,9 @@ pub fn reissue(
     authority_key: &str,
     valid: Validity,
 ) -> Result<Pair, CertificateError> {
-    let bytes = der(old, "the old one")?;
+    let bytes = der(old, "the old certificate")?;
     let (_, old) = X509Certificate::from_der(&bytes)
-        .map_err(|error| CertificateError::Unreadable("the old one", error.to_string()))?;
+        .map_err(|error| CertificateError::Unreadable("the old certificate", error.to_string()))?;
     let mut params = CertificateParams::default();
     params.not_before = time(valid.from)?;
     params.not_after = time(valid.until)?;
@@ -133,9 +133,9 @@ pub fn reissue(
 /// # Errors
 /// A text that is no certificate.
 pub fn impostor(cert: &str, valid: Validity) -> Result<Pair, CertificateError> {
-    let bytes = der(cert, "the authority's")?;
+    let bytes = der(cert, "the CA certificate")?;
     let (_, old) = X509Certificate::from_der(&bytes)
-        .map_err(|error| CertificateError::Unreadable("the authority's", error.to_string()))?;
+        .map_err(|error| CertificateError::Unreadable("the CA certificate", error.to_string()))?;
     let mut params = CertificateParams::default();
     params.not_before = time(valid.from)?;
     params.not_after = time(valid.until)?;
@@ -236,7 +236,7 @@ mod tests {
         assert!(
             error
                 .to_string()
-                .starts_with("the old one is no certificate")
+                .starts_with("the old certificate is invalid")
         );
     }
 }

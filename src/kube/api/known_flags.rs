@@ -36,7 +36,7 @@ impl fmt::Display for KnownFlag<'_> {
 }
 
 /// What to say of one that is refused.
-pub const REFUSED: &str = "kubedrill has nothing that it would set";
+pub const REFUSED: &str = "kubedrill does not implement this feature";
 
 /// The flag of that name, if a list has it.
 #[must_use]

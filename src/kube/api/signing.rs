@@ -215,13 +215,13 @@ fn exact_usages(usages: &[&str], purpose: &str) -> Result<(), String> {
 #[derive(Debug, thiserror::Error)]
 pub enum SigningError {
     /// The authority's certificate can't be read.
-    #[error("the authority's certificate: {0}")]
+    #[error("invalid CA certificate: {0}")]
     Authority(String),
     /// The authority's key can't be read or does not sign.
-    #[error("the authority's key: {0}")]
+    #[error("invalid CA key: {0}")]
     Key(#[from] rcgen::Error),
     /// An algorithm that is not known here.
-    #[error("the authority's key is of a kind that is not used to sign here")]
+    #[error("the CA key's algorithm is not supported for signing")]
     Algorithm,
     /// A usage or a time that no certificate can say.
     #[error("{0}")]

@@ -40,23 +40,26 @@ const FLAGS: Table = Table {
         ("allocate-node-cidrs", Kind::Switch),
         (
             "authentication-kubeconfig",
-            Kind::Accepted("nothing is served that asks for it"),
+            Kind::Accepted("no endpoint requires authentication"),
         ),
         (
             "authorization-kubeconfig",
-            Kind::Accepted("nothing is served that asks for it"),
+            Kind::Accepted("no endpoint requires authentication"),
         ),
         ("bind-address", Kind::Value),
         ("secure-port", Kind::Value),
         (
             "client-ca-file",
-            Kind::Accepted("nothing is served that asks for it"),
+            Kind::Accepted("no endpoint requires authentication"),
         ),
-        ("cloud-provider", Kind::Refused("there is no cloud here")),
+        (
+            "cloud-provider",
+            Kind::Refused("cloud providers are not implemented"),
+        ),
         ("cluster-cidr", Kind::Value),
         (
             "cluster-name",
-            Kind::Accepted("it has no effect without a cloud"),
+            Kind::Accepted("it only matters to cloud providers"),
         ),
         ("cluster-signing-cert-file", Kind::Value),
         ("cluster-signing-duration", Kind::Value),
@@ -64,7 +67,7 @@ const FLAGS: Table = Table {
         ("controllers", Kind::Value),
         (
             "feature-gates",
-            Kind::Accepted("features are as in 1.32 by default"),
+            Kind::Accepted("feature gates are fixed at the 1.32 defaults"),
         ),
         ("kubeconfig", Kind::Value),
         ("leader-elect", Kind::Switch),
@@ -73,21 +76,21 @@ const FLAGS: Table = Table {
         ("node-monitor-grace-period", Kind::Value),
         (
             "node-monitor-period",
-            Kind::Accepted("nodes are looked at when their time is up"),
+            Kind::Accepted("nodes are checked when their grace period expires"),
         ),
         ("profiling", Kind::Accepted("there is no profiler")),
         (
             "requestheader-client-ca-file",
-            Kind::Accepted("nothing is served that asks for it"),
+            Kind::Accepted("no endpoint requires authentication"),
         ),
         ("root-ca-file", Kind::Value),
         (
             "service-account-private-key-file",
-            Kind::Accepted("token Secrets are not made yet"),
+            Kind::Accepted("token Secrets are not implemented"),
         ),
         (
             "service-cluster-ip-range",
-            Kind::Accepted("the API server allocates"),
+            Kind::Accepted("the API server allocates Service IPs"),
         ),
         (
             "use-service-account-credentials",
@@ -181,7 +184,7 @@ impl Settings {
                 .map_err(|e| e.to_string())?;
             let text = flags
                 .get("cluster-cidr")
-                .ok_or("--allocate-node-cidrs needs --cluster-cidr")?;
+                .ok_or("--allocate-node-cidrs requires --cluster-cidr")?;
             Some(cidr::Range::parse(text, bits)?)
         } else {
             None
@@ -207,9 +210,7 @@ impl Settings {
 }
 
 async fn manage(flags: Flags) -> Result<(), String> {
-    let path = flags
-        .get("kubeconfig")
-        .ok_or("--kubeconfig must be given")?;
+    let path = flags.get("kubeconfig").ok_or("--kubeconfig is required")?;
     let client = Client::from_kubeconfig(Path::new(path), "kube-controller-manager")?;
     let settings = Settings::read(&flags)?;
     crate::health::serve(&flags, 10257).await?;

@@ -33,7 +33,7 @@ pub enum EncryptionError {
     /// In the reference's words.
     #[error("unable to transform key {key:?}: {why}")]
     Transform { key: String, why: &'static str },
-    #[error("no randomness: {0}")]
+    #[error("cannot generate random bytes: {0}")]
     Random(String),
 }
 
@@ -364,7 +364,7 @@ fn read_provider(provider: &Value, path: &str, into: &mut Vec<Provider>) -> Resu
         "secretbox" => Cipher::Secretbox,
         "kms" => {
             return Err(format!(
-                "{path}.kms: is not supported here: there is no key service to ask"
+                "{path}.kms: is not supported here: KMS providers are not implemented"
             ));
         }
         other => return Err(format!("{path}: unknown provider {other:?}")),
@@ -554,7 +554,11 @@ mod tests {
                 json!({}),
                 "does not contain any of the expected providers",
             ),
-            (json!(["secrets"]), json!({"kms": {}}), "no key service"),
+            (
+                json!(["secrets"]),
+                json!({"kms": {}}),
+                "KMS providers are not implemented",
+            ),
             (json!(["secrets"]), keys("aescbc", "k", 1, 10), "got 10"),
             (json!(["secrets"]), keys("secretbox", "k", 1, 16), "got 16"),
             (

@@ -122,7 +122,7 @@ impl Etcd {
                 .map_err(|e| format!("--etcd-servers: {server}: {e}"))?;
             let host = uri
                 .host()
-                .ok_or_else(|| format!("--etcd-servers: {server}: no host in it"))?
+                .ok_or_else(|| format!("--etcd-servers: {server}: missing host"))?
                 .to_string();
             let port = uri.port_u16().unwrap_or(2379);
             let config = (uri.scheme_str() == Some("https"))

@@ -197,7 +197,7 @@ mod tests {
         let refused = parse(&["--logs", "--on"]).unwrap_err().to_string();
         assert_eq!(
             refused,
-            "flag --logs is not supported: kubedrill has nothing that it would set"
+            "flag --logs is not supported: kubedrill does not implement this feature"
         );
         assert_eq!(
             parse(&["--x"]).unwrap_err().to_string(),

@@ -35,7 +35,7 @@ pub async fn serve(flags: &Flags, default_port: i64) -> Result<(), String> {
     let bind = flags.get("bind-address").unwrap_or("0.0.0.0");
     let address: IpAddr = bind
         .parse()
-        .map_err(|_| format!("--bind-address: \"{bind}\" is no IP address"))?;
+        .map_err(|_| format!("--bind-address: \"{bind}\" is not an IP address"))?;
     let listener = TcpListener::bind((address, port))
         .await
         .map_err(|e| format!("failed to create listener: listen tcp {address}:{port}: {e}"))?;

@@ -61,7 +61,7 @@ fn component(
                 _ => println!("      --{flag}"),
             }
         }
-        println!("\nAccepted or refused by name:");
+        println!("\nOther flags, which are either accepted and ignored, or refused:");
         for (name, flag) in kube_api::known_flags::all(table.beyond) {
             println!("      --{name} ({flag})");
         }
@@ -85,7 +85,7 @@ fn component(
     {
         Ok(runtime) => runtime,
         Err(error) => {
-            eprintln!("Error: {name}: no runtime: {error}");
+            eprintln!("Error: {name}: cannot start the async runtime: {error}");
             return ExitCode::FAILURE;
         }
     };

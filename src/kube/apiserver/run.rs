@@ -29,7 +29,7 @@ use crate::token::Tokens;
 
 mod certificates;
 
-const NO_CLOUD: &str = "there is no cloud here";
+const NO_CLOUD: &str = "cloud providers are not implemented";
 
 /// The flags of kube-apiserver that kubeadm's manifest uses, and their neighbours.
 const FLAGS: Table = Table {
@@ -37,7 +37,7 @@ const FLAGS: Table = Table {
         ("advertise-address", Kind::Value),
         (
             "allow-privileged",
-            Kind::Accepted("every Pod is allowed to ask for it"),
+            Kind::Accepted("privileged containers are always allowed"),
         ),
         ("anonymous-auth", Kind::Switch),
         ("api-audiences", Kind::Value),
@@ -47,11 +47,11 @@ const FLAGS: Table = Table {
         ),
         (
             "audit-log-path",
-            Kind::Refused("audit logging is not there yet"),
+            Kind::Refused("audit logging is not implemented"),
         ),
         (
             "audit-policy-file",
-            Kind::Refused("audit logging is not there yet"),
+            Kind::Refused("audit logging is not implemented"),
         ),
         ("authorization-mode", Kind::Value),
         ("bind-address", Kind::Value),
@@ -70,12 +70,12 @@ const FLAGS: Table = Table {
         ("enable-admission-plugins", Kind::Value),
         (
             "enable-bootstrap-token-auth",
-            Kind::Accepted("there are no bootstrap tokens to honour"),
+            Kind::Accepted("bootstrap tokens are not implemented"),
         ),
         ("encryption-provider-config", Kind::Value),
         (
             "encryption-provider-config-automatic-reload",
-            Kind::Refused("the file is read at the start only"),
+            Kind::Refused("the file is only read at startup"),
         ),
         ("etcd-cafile", Kind::Value),
         ("etcd-certfile", Kind::Value),
@@ -88,7 +88,7 @@ const FLAGS: Table = Table {
         ("event-ttl", Kind::Value),
         (
             "feature-gates",
-            Kind::Accepted("features are as in 1.32 by default"),
+            Kind::Accepted("feature gates are fixed at the 1.32 defaults"),
         ),
         ("kubelet-certificate-authority", Kind::Value),
         ("kubelet-client-certificate", Kind::Value),
@@ -97,15 +97,15 @@ const FLAGS: Table = Table {
         ("profiling", Kind::Accepted("there is no profiler")),
         (
             "proxy-client-cert-file",
-            Kind::Accepted("nothing is aggregated"),
+            Kind::Accepted("API aggregation is not implemented"),
         ),
         (
             "proxy-client-key-file",
-            Kind::Accepted("nothing is aggregated"),
+            Kind::Accepted("API aggregation is not implemented"),
         ),
         (
             "request-timeout",
-            Kind::Accepted("requests end when etcd does not answer"),
+            Kind::Accepted("requests time out when etcd does not respond"),
         ),
         ("requestheader-allowed-names", Kind::Value),
         ("requestheader-client-ca-file", Kind::Value),
@@ -115,11 +115,11 @@ const FLAGS: Table = Table {
         ),
         (
             "requestheader-group-headers",
-            Kind::Accepted("X-Remote-Group is read"),
+            Kind::Accepted("the header is always X-Remote-Group"),
         ),
         (
             "requestheader-username-headers",
-            Kind::Accepted("X-Remote-User is read"),
+            Kind::Accepted("the header is always X-Remote-User"),
         ),
         (
             "runtime-config",
@@ -138,9 +138,12 @@ const FLAGS: Table = Table {
         ("service-node-port-range", Kind::Value),
         (
             "shutdown-delay-duration",
-            Kind::Accepted("it stops at once"),
+            Kind::Accepted("the server shuts down immediately"),
         ),
-        ("storage-backend", Kind::Accepted("etcd3 is the only one")),
+        (
+            "storage-backend",
+            Kind::Accepted("the backend is always etcd3"),
+        ),
         (
             "storage-media-type",
             Kind::Accepted("objects are stored as application/json"),
@@ -148,13 +151,16 @@ const FLAGS: Table = Table {
         ("tls-cert-file", Kind::Value),
         (
             "tls-cipher-suites",
-            Kind::Accepted("only safe ones are offered"),
+            Kind::Accepted("the cipher suites are fixed"),
         ),
-        ("tls-min-version", Kind::Accepted("TLS 1.2 is the least")),
+        (
+            "tls-min-version",
+            Kind::Accepted("the minimum is always TLS 1.2"),
+        ),
         ("tls-private-key-file", Kind::Value),
         (
             "token-auth-file",
-            Kind::Refused("static tokens are not there yet"),
+            Kind::Refused("static tokens are not implemented"),
         ),
         ("v", Kind::Value),
     ],
@@ -216,7 +222,7 @@ fn settings(flags: &Flags) -> Result<Settings, String> {
     Ok(Settings {
         advertise: address
             .parse()
-            .map_err(|_| format!("--advertise-address: \"{address}\" is no IPv4 address"))?,
+            .map_err(|_| format!("--advertise-address: \"{address}\" is not an IPv4 address"))?,
         port: u16::try_from(port)
             .map_err(|_| "--secure-port must be between 1 and 65535".to_string())?,
         service_network: network(
@@ -327,7 +333,7 @@ fn check_admission(flags: &Flags) -> Result<(), String> {
     for name in flags.all("enable-admission-plugins") {
         if !ADMISSION.contains(&name.as_str()) {
             return Err(format!(
-                "--enable-admission-plugins: plug-in {name} is not supported here; supported are {}",
+                "--enable-admission-plugins: plugin {name} is not supported here; supported plugins: {}",
                 ADMISSION.join(", ")
             ));
         }
@@ -335,7 +341,7 @@ fn check_admission(flags: &Flags) -> Result<(), String> {
     for name in flags.all("disable-admission-plugins") {
         if name != "ServiceAccount" {
             return Err(format!(
-                "--disable-admission-plugins: plug-in {name} can't be switched off here"
+                "--disable-admission-plugins: plugin {name} can't be disabled here"
             ));
         }
     }
@@ -347,7 +353,7 @@ fn build(flags: &Flags) -> Result<(App, Fresh<Arc<ServerConfig>>), String> {
     for mode in &modes {
         if !matches!(mode.as_str(), "AlwaysAllow" | "Node" | "RBAC") {
             return Err(format!(
-                "--authorization-mode: {mode} is not supported here; AlwaysAllow, Node and RBAC are"
+                "--authorization-mode: {mode} is not supported here; use AlwaysAllow, Node or RBAC"
             ));
         }
     }
@@ -402,7 +408,7 @@ async fn serve(flags: Flags) -> Result<(), String> {
     let bind = flags.get("bind-address").unwrap_or("0.0.0.0");
     let address: SocketAddr = format!("{bind}:{}", app.settings.port)
         .parse()
-        .map_err(|_| format!("--bind-address: \"{bind}\" is no IP address"))?;
+        .map_err(|_| format!("--bind-address: \"{bind}\" is not an IP address"))?;
     tokio::select! {
         () = wait_for_etcd(&app) => {}
         // Told to stop before it served anything.

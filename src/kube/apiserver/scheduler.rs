@@ -28,20 +28,20 @@ const FLAGS: Table = Table {
     own: &[
         (
             "authentication-kubeconfig",
-            Kind::Accepted("nothing is served that asks for it"),
+            Kind::Accepted("no endpoint requires authentication"),
         ),
         (
             "authorization-kubeconfig",
-            Kind::Accepted("nothing is served that asks for it"),
+            Kind::Accepted("no endpoint requires authentication"),
         ),
         ("bind-address", Kind::Value),
         (
             "config",
-            Kind::Refused("scheduler configuration is not there yet"),
+            Kind::Refused("scheduler configuration files are not implemented"),
         ),
         (
             "feature-gates",
-            Kind::Accepted("features are as in 1.32 by default"),
+            Kind::Accepted("feature gates are fixed at the 1.32 defaults"),
         ),
         ("kubeconfig", Kind::Value),
         ("leader-elect", Kind::Switch),
@@ -72,9 +72,7 @@ pub fn run_scheduler(args: Vec<OsString>) -> ExitCode {
 }
 
 async fn schedule(flags: Flags) -> std::result::Result<(), String> {
-    let path = flags
-        .get("kubeconfig")
-        .ok_or("--kubeconfig must be given")?;
+    let path = flags.get("kubeconfig").ok_or("--kubeconfig is required")?;
     let client = Client::from_kubeconfig(Path::new(path), "kube-scheduler")?;
     crate::health::serve(&flags, 10259).await?;
     if flags.switch("leader-elect", true) {

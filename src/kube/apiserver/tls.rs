@@ -88,7 +88,7 @@ pub fn parse_certificates(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, St
         .collect::<Result<_, _>>()
         .map_err(|e| e.to_string())?;
     if found.is_empty() {
-        return Err("no PEM certificate in it".to_string());
+        return Err("no PEM certificate found".to_string());
     }
     Ok(found)
 }

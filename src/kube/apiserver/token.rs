@@ -75,7 +75,7 @@ impl Tokens {
                 Ok(spki) => spki.to_vec(),
                 Err(_) => private(pem)?
                     .public_key()
-                    .ok_or("a key without its public part")?
+                    .ok_or("the key has no public part")?
                     .to_vec(),
             };
             keys.push(public_key(&spki).ok_or("not a public key")?);
@@ -84,7 +84,7 @@ impl Tokens {
             None => None,
             Some(pem) => {
                 let key = private(pem)?;
-                let spki = key.public_key().ok_or("a key without its public part")?;
+                let spki = key.public_key().ok_or("the key has no public part")?;
                 let id = key_id(&spki);
                 if keys.is_empty() {
                     keys.extend(public_key(&spki));

@@ -329,7 +329,7 @@ impl Client {
     ) -> Outcome<Value> {
         let body = self.bytes(method, path, headers, body).await?;
         serde_json::from_slice(&body)
-            .map_err(|e| Error::Message(format!("the server's answer is not JSON: {e}")))
+            .map_err(|e| Error::Message(format!("the server's response is not JSON: {e}")))
     }
 
     /// GET of a JSON value.

@@ -117,7 +117,7 @@ pub fn read_manifests(names: &[&str], recursive: bool) -> Outcome<Vec<Manifest>>
         }
         if name.starts_with("http://") || name.starts_with("https://") {
             return fail(format!(
-                "-f {name}: manifests are not fetched from the network; save the file and name it instead"
+                "-f {name}: URLs are not supported; download the manifest and pass its path instead"
             ));
         }
         let path = Path::new(name);

@@ -57,7 +57,7 @@ impl Item {
 pub async fn from_files(cx: &Cx) -> Outcome<Vec<Item>> {
     if cx.flags.has("kustomize") && !cx.text("kustomize").is_empty() {
         return fail(
-            "-k is not supported: kustomizations are not built here; render them elsewhere and apply the result with -f",
+            "-k is not supported: this kubectl can't build kustomizations; render them elsewhere and apply the result with -f",
         );
     }
     let names = cx.flags.list("filename");

@@ -478,12 +478,12 @@ const DAMAGES: &[Damage] = &[
     (
         "no log",
         |data| fs::remove_dir_all(data.join("member/wal")).expect("the log"),
-        "there is no log",
+        "the WAL directory is missing",
     ),
     (
         "no database",
         |data| fs::remove_file(data.join("member/snap/db")).expect("the file"),
-        "there is no database",
+        "the database is missing",
     ),
     (
         "a raft snapshot",
@@ -503,7 +503,7 @@ const DAMAGES: &[Damage] = &[
                 .set_len(length / 2 + 7)
                 .expect("cut");
         },
-        "the file was cut or appended to",
+        "the file was truncated or appended to",
     ),
     (
         "a page",
@@ -524,7 +524,7 @@ const DAMAGES: &[Damage] = &[
             flip(&file, 16);
             flip(&file, 4096 + 16);
         },
-        "no database",
+        "not a valid database",
     ),
     (
         "a value that is no pair",
@@ -540,7 +540,7 @@ const DAMAGES: &[Damage] = &[
             }
             assert!(at > 0);
         },
-        "the value is no key-value pair",
+        "the value is not a valid key-value pair",
     ),
     (
         "the database of another member",
@@ -550,12 +550,12 @@ const DAMAGES: &[Damage] = &[
             let bigger = data.join("member/snap/db");
             fs::copy(theirs, bigger).expect("the file");
         },
-        "no member of the database",
+        "not in the database's member list",
     ),
     (
         "an interrupted restore",
         |data| fs::create_dir(data.join("member.restoring")).expect("a directory"),
-        "did not finish",
+        "unfinished restore or backup",
     ),
 ];
 
@@ -598,7 +598,7 @@ fn damage_is_found_where_it_is() {
     flip(&changed, 5000);
     let (status, said) = check(&changed.display().to_string());
     assert_eq!(status, Some(1));
-    assert!(said.contains("the SHA-256 at the end"), "{said}");
+    assert!(said.contains("the trailing SHA-256"), "{said}");
     let cannot_look = run(Side::Ours, "etcdutl", &["check", "/nope"]);
     assert_eq!(cannot_look.status.code(), Some(2));
 }

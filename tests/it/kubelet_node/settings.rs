@@ -78,7 +78,9 @@ fn flags_of_the_control_plane_tune_or_are_refused_by_name() {
     assert_eq!(section(&text, "tuned"), "3\n", "{text}");
     let refused = section(&text, "refused");
     assert!(
-        refused.contains("flag --oidc-issuer-url is not supported: kubedrill has nothing"),
+        refused.contains(
+            "flag --oidc-issuer-url is not supported: kubedrill does not implement this feature"
+        ),
         "{refused}"
     );
     let unknown = section(&text, "unknown");

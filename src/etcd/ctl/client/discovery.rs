@@ -46,7 +46,7 @@ pub fn find_endpoints(domain: &str, suffix: &str, insecure: bool) -> Result<Vec<
     // runtime has begun, and none runs within another.
     let look_up = || block_on(async { find(&resolver, domain, suffix).await.map_err(Exit::error) });
     let found = std::thread::scope(|threads| threads.spawn(look_up).join())
-        .map_err(|_| Exit::error("the look-up of the endpoints failed"))??;
+        .map_err(|_| Exit::error("the endpoint lookup failed"))??;
     Ok(secure_only(found, insecure))
 }
 

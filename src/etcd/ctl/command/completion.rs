@@ -8,16 +8,16 @@ use crate::print;
 pub const fn about(shell: &str) -> &'static str {
     match shell.as_bytes() {
         b"bash" => {
-            "To use it in this shell:\n\n$ source <(PROGRAM completion bash)\n\nTo use it in every new one:\n\n$ PROGRAM completion bash > /etc/bash_completion.d/PROGRAM"
+            "To enable completion in this shell:\n\n$ source <(PROGRAM completion bash)\n\nTo enable it permanently:\n\n$ PROGRAM completion bash > /etc/bash_completion.d/PROGRAM"
         }
         b"fish" => {
-            "To use it in this shell:\n\n$ PROGRAM completion fish | source\n\nTo use it in every new one:\n\n$ PROGRAM completion fish > ~/.config/fish/completions/PROGRAM.fish"
+            "To enable completion in this shell:\n\n$ PROGRAM completion fish | source\n\nTo enable it permanently:\n\n$ PROGRAM completion fish > ~/.config/fish/completions/PROGRAM.fish"
         }
         b"powershell" => {
-            "To use it in this shell:\n\nPS> PROGRAM completion powershell | Out-String | Invoke-Expression\n\nTo use it in every new one, add the output to your profile."
+            "To enable completion in this shell:\n\nPS> PROGRAM completion powershell | Out-String | Invoke-Expression\n\nTo enable it permanently, add the output to your profile."
         }
         _ => {
-            "To use it in this shell:\n\n$ source <(PROGRAM completion zsh)\n\nTo use it in every new one:\n\n$ PROGRAM completion zsh > \"${fpath[1]}/_PROGRAM\"\n\nThe shell must have completion at all: `autoload -U compinit; compinit`."
+            "To enable completion in this shell:\n\n$ source <(PROGRAM completion zsh)\n\nTo enable it permanently:\n\n$ PROGRAM completion zsh > \"${fpath[1]}/_PROGRAM\"\n\nThis requires zsh's completion system: `autoload -U compinit; compinit`."
         }
     }
 }

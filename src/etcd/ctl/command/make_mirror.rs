@@ -198,7 +198,7 @@ impl Mirror<'_> {
                 self.apply(events).await?;
             }
         }
-        Ok("the watch of the source has ended".into())
+        Ok("the watch on the source cluster ended".into())
     }
 
     async fn apply(&self, events: &[Event]) -> Result<(), RpcError> {

@@ -182,7 +182,7 @@ impl Interrupt {
 
 /// Signals of one kind, which from now on do not end the command by themselves.
 pub fn signals(kind: SignalKind) -> Result<Signal, Exit> {
-    signal(kind).map_err(|error| Exit::error(format!("cannot listen to signals: {error}")))
+    signal(kind).map_err(|error| Exit::error(format!("cannot install signal handlers: {error}")))
 }
 
 /// A failed call as the end of a command.

@@ -64,7 +64,7 @@ fn demand_empty(dir: &Path) -> Result<(), OfflineError> {
     let occupied = fs::read_dir(dir).is_ok_and(|mut entries| entries.next().is_some());
     match occupied {
         true => Err(OfflineError::Other(format!(
-            "{} is not empty; a backup needs a place of its own",
+            "{} is not empty; a backup requires an empty directory",
             dir.display()
         ))),
         false => Ok(()),

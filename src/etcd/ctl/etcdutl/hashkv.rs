@@ -85,7 +85,7 @@ pub fn hash(file: &Path, revision: i64) -> Result<HashKv, OfflineError> {
     let compacted = compacted(&tx).map_err(&failed)?;
     let Some(bucket) = tx.bucket(b"key").map_err(&failed)? else {
         return Err(OfflineError::Other(format!(
-            "{} has no bucket \"key\"; it is no database of an etcd 3 member",
+            "{} has no bucket \"key\"; it is not an etcd 3 database",
             file.display()
         )));
     };

@@ -10,7 +10,11 @@ pub static ETCDCTL: Program = Program {
     root: Command {
         persistent: GLOBAL,
         children: COMMANDS,
-        ..Command::new("etcdctl", "etcdctl", "talks to an etcd cluster (API 3)")
+        ..Command::new(
+            "etcdctl",
+            "etcdctl",
+            "command-line client for etcd (API v3)",
+        )
     },
 };
 
@@ -27,65 +31,62 @@ const GLOBAL: &[Flag] = &[
         "endpoints",
         Kind::List,
         "127.0.0.1:2379",
-        "members to talk to, comma-separated",
+        "comma-separated endpoints to connect to",
     ),
-    switch("debug", "show the flags in force"),
+    switch("debug", "print the effective flags"),
     WRITE_OUT,
     switch("hex", "print keys, values and IDs in hexadecimal"),
     Flag::new(
         "dial-timeout",
         Kind::Duration,
         "2s",
-        "how long logging in may take",
+        "timeout for connecting and authenticating",
     ),
     Flag::new(
         "command-timeout",
         Kind::Duration,
         "5s",
-        "how long a short command may take",
+        "timeout for short-running commands",
     ),
     Flag::new(
         "keepalive-time",
         Kind::Duration,
         "2s",
-        "how often an idle connection is probed",
+        "interval between keepalive probes",
     ),
     Flag::new(
         "keepalive-timeout",
         Kind::Duration,
         "6s",
-        "how long a probe may stay unanswered",
+        "timeout for a keepalive probe",
     ),
     Flag::new(
         "insecure-transport",
         Kind::Bool,
         "true",
-        "talk without TLS where no certificate and no https:// asks for it",
+        "connect without TLS unless a certificate or an https:// endpoint is given",
     ),
     Flag::new(
         "insecure-discovery",
         Kind::Bool,
         "true",
-        "accept endpoints without TLS from DNS",
+        "accept non-TLS endpoints from DNS discovery",
     ),
     switch(
         "insecure-skip-tls-verify",
-        "trust any server certificate (for experiments only)",
+        "skip verification of the server certificate (for testing only)",
     ),
     text("cert", "client certificate file"),
-    text("key", "key file of the client certificate"),
-    text(
-        "cacert",
-        "file of the authorities that server certificates are checked against",
-    ),
+    text("key", "private key file for the client certificate"),
+    text("cacert", "CA file for verifying server certificates"),
     text("user", "user name, or name:password"),
-    text("password", "password of --user"),
+    text("password", "password for --user"),
     text(
         "discovery-srv",
-        "domain whose SRV records name the endpoints",
+        "domain whose SRV records list the endpoints",
     )
     .short('d'),
-    text("discovery-srv-name", "service name of those SRV records"),
+    text("discovery-srv-name", "service name for SRV discovery"),
 ];
 
 /// In the order in which mistyped words are compared with them.
@@ -106,11 +107,11 @@ const COMMANDS: &[Command] = &[
                 "lease",
                 Kind::Text,
                 "0",
-                "ID of the lease (hexadecimal) that the key shall live on",
+                "hexadecimal ID of the lease to attach the key to",
             ),
-            switch("prev-kv", "show what the key held before"),
-            switch("ignore-value", "keep the value that the key has"),
-            switch("ignore-lease", "keep the lease that the key has"),
+            switch("prev-kv", "print the previous key-value pair"),
+            switch("ignore-value", "keep the key's current value"),
+            switch("ignore-lease", "keep the key's current lease"),
         ],
         long: "A value that begins with '-' needs '--' before it:\n\n$ put <key> -- <value>\n$ put -- <key> <value>\n\nWithout a value on the command line (and without --ignore-value) the value is read from standard input:\n\n$ cat file | put <key>",
         ..Command::new(
@@ -125,58 +126,60 @@ const COMMANDS: &[Command] = &[
         ..Command::new(
             "del",
             "del [options] <key> [range_end]",
-            "Deletes a key or the keys of a range [key, range_end)",
+            "Deletes a key or a range of keys [key, range_end)",
         )
     },
     Command {
         run: Some(run::txn::run),
-        flags: &[switch("interactive", "say what is read next").short('i')],
+        flags: &[switch("interactive", "prompt for each part of the transaction").short('i')],
         ..Command::new(
             "txn",
             "txn [options]",
-            "Runs requests together in one transaction",
+            "Runs several requests in one transaction",
         )
     },
     Command {
         run: Some(run::compaction::run),
         flags: &[switch(
             "physical",
-            "wait until the old revisions are off the disk",
+            "wait until the old revisions are removed from the database",
         )],
         ..Command::new(
             "compaction",
             "compaction [options] <revision>",
-            "Forgets the history before a revision",
+            "Discards the history before a revision",
         )
     },
     Command {
         children: &[
             Command {
                 run: Some(run::alarm::disarm),
-                ..Command::new("disarm", "disarm", "Clears every alarm")
+                ..Command::new("disarm", "disarm", "Clears all alarms")
             },
             Command {
                 run: Some(run::alarm::list),
-                ..Command::new("list", "list", "Shows the alarms that are raised")
+                ..Command::new("list", "list", "Lists the active alarms")
             },
         ],
-        ..Command::new("alarm", "alarm <subcommand>", "Alarms of the cluster")
+        ..Command::new("alarm", "alarm <subcommand>", "Manages alarms")
     },
     Command {
         run: Some(run::defrag::run),
-        persistent: &[switch("cluster", "every endpoint of the member list")],
+        persistent: &[switch(
+            "cluster",
+            "use the endpoints of all cluster members",
+        )],
         flags: &[text(
             "data-dir",
-            "a data directory that no etcd is using, instead of a member",
+            "defragment this data directory offline (etcd must be stopped)",
         )],
-        ..Command::new(
-            "defrag",
-            "defrag",
-            "Gives a member's unused disk space back",
-        )
+        ..Command::new("defrag", "defrag", "Reclaims a member's unused disk space")
     },
     Command {
-        persistent: &[switch("cluster", "every endpoint of the member list")],
+        persistent: &[switch(
+            "cluster",
+            "use the endpoints of all cluster members",
+        )],
         children: &[
             Command {
                 run: Some(run::endpoint::hashkv),
@@ -194,18 +197,18 @@ const COMMANDS: &[Command] = &[
             },
             Command {
                 run: Some(run::endpoint::health),
-                ..Command::new("health", "health", "Asks each endpoint for proof of health")
+                ..Command::new("health", "health", "Checks the health of each endpoint")
             },
             Command {
                 run: Some(run::endpoint::status),
-                long: "The simple format lists for each endpoint, separated by commas:\nendpoint, ID, version, database size, is leader, is learner, raft term, raft index, raft applied index, errors.",
-                ..Command::new("status", "status", "Shows the state of each endpoint")
+                long: "The simple format prints these comma-separated fields for each endpoint:\nendpoint, ID, version, database size, is leader, is learner, raft term, raft index, raft applied index, errors.",
+                ..Command::new("status", "status", "Shows the status of each endpoint")
             },
         ],
         ..Command::new(
             "endpoint",
             "endpoint <subcommand>",
-            "The members themselves, one by one",
+            "Inspects individual endpoints",
         )
     },
     Command {
@@ -213,25 +216,22 @@ const COMMANDS: &[Command] = &[
         ..Command::new(
             "move-leader",
             "move-leader <transferee-member-id>",
-            "Hands the leadership to another member",
+            "Transfers leadership to another member",
         )
     },
     Command {
         run: Some(run::watch::run),
         flags: &[
-            switch("interactive", "read watches from standard input").short('i'),
-            switch("prefix", "every key that begins with the given one"),
-            Flag::new("rev", Kind::Int, "0", "begin at this revision"),
-            switch("prev-kv", "show what keys held before"),
-            switch(
-                "progress-notify",
-                "let the server report its progress from time to time",
-            ),
+            switch("interactive", "read watch commands from standard input").short('i'),
+            switch("prefix", "match all keys with the given prefix"),
+            Flag::new("rev", Kind::Int, "0", "start at this revision"),
+            switch("prev-kv", "also print the previous key-value pairs"),
+            switch("progress-notify", "request periodic progress notifications"),
         ],
         ..Command::new(
             "watch",
             "watch [options] [key or prefix] [range_end] [--] [exec-command arg1 arg2 ...]",
-            "Shows changes of keys as they happen",
+            "Watches keys for changes",
         )
     },
     Command {
@@ -242,40 +242,44 @@ const COMMANDS: &[Command] = &[
         children: &[
             Command {
                 run: Some(run::lease::grant),
-                ..Command::new("grant", "grant <ttl>", "Makes a lease of so many seconds")
+                ..Command::new(
+                    "grant",
+                    "grant <ttl>",
+                    "Creates a lease with a TTL in seconds",
+                )
             },
             Command {
                 run: Some(run::lease::keep_alive),
-                flags: &[switch("once", "renew once and stop")],
+                flags: &[switch("once", "renew once and exit")],
                 ..Command::new(
                     "keep-alive",
                     "keep-alive [options] <leaseID>",
-                    "Renews a lease again and again",
+                    "Keeps renewing a lease",
                 )
             },
             Command {
                 run: Some(run::lease::list),
-                ..Command::new("list", "list", "Shows the leases that live")
+                ..Command::new("list", "list", "Lists the active leases")
             },
             Command {
                 run: Some(run::lease::revoke),
                 ..Command::new(
                     "revoke",
                     "revoke <leaseID>",
-                    "Ends a lease and deletes its keys",
+                    "Revokes a lease and deletes its keys",
                 )
             },
             Command {
                 run: Some(run::lease::time_to_live),
-                flags: &[switch("keys", "show the lease's keys, too")],
+                flags: &[switch("keys", "also list the attached keys")],
                 ..Command::new(
                     "timetolive",
                     "timetolive <leaseID> [options]",
-                    "Shows what is left of a lease",
+                    "Shows a lease's remaining TTL",
                 )
             },
         ],
-        ..Command::new("lease", "lease <subcommand>", "Leases")
+        ..Command::new("lease", "lease <subcommand>", "Manages leases")
     },
     MEMBER,
     SNAPSHOT,
@@ -286,7 +290,7 @@ const COMMANDS: &[Command] = &[
             "ttl",
             Kind::Int,
             "10",
-            "seconds until the lock is lost when this program dies",
+            "seconds until the lock expires if this process dies",
         )],
         ..Command::new(
             "lock",
@@ -296,11 +300,11 @@ const COMMANDS: &[Command] = &[
     },
     Command {
         run: Some(run::elect::run),
-        flags: &[switch("listen", "only show who leads").short('l')],
+        flags: &[switch("listen", "only observe the election").short('l')],
         ..Command::new(
             "elect",
             "elect <election-name> [proposal]",
-            "Stands for election, or shows who leads",
+            "Campaigns in an election, or observes it",
         )
     },
     users::AUTH,
@@ -309,7 +313,7 @@ const COMMANDS: &[Command] = &[
     CHECK,
     Command {
         run: Some(run::help),
-        ..Command::new("help", "help [command]", "Shows the help of a command")
+        ..Command::new("help", "help [command]", "Shows help for a command")
     },
     completion!("etcdctl", run::completion::etcdctl),
 ];
@@ -320,30 +324,36 @@ pub const GET: &[Flag] = &[
         "consistency",
         Kind::Text,
         "l",
-        "l: linearizable; s: serializable, whatever the one member holds",
+        "l for linearizable, s for serializable (may be stale)",
     ),
-    text("order", "ASCEND or DESCEND (ASCEND without saying)"),
+    text("order", "sort order: ASCEND (default) or DESCEND"),
     text(
         "sort-by",
-        "what is sorted by: CREATE, KEY, MODIFY, VALUE or VERSION",
+        "field to sort by: CREATE, KEY, MODIFY, VALUE or VERSION",
     ),
-    Flag::new("limit", Kind::Int, "0", "at most so many results"),
-    switch("prefix", "every key that begins with the given one"),
-    switch("from-key", "every key from the given one on, by bytes"),
-    Flag::new("rev", Kind::Int, "0", "as of this revision"),
-    switch("keys-only", "keys without values"),
-    switch("count-only", "only how many there are"),
+    Flag::new("limit", Kind::Int, "0", "maximum number of results"),
+    switch("prefix", "match all keys with the given prefix"),
+    switch(
+        "from-key",
+        "match all keys from the given key onwards, in byte order",
+    ),
+    Flag::new("rev", Kind::Int, "0", "read at this revision"),
+    switch("keys-only", "print only the keys"),
+    switch("count-only", "print only the number of keys"),
     switch(
         "print-value-only",
-        "values without keys (format \"simple\")",
+        "print only the values (\"simple\" format)",
     ),
 ];
 
 /// Flags of `del`.
 pub const DEL: &[Flag] = &[
-    switch("prefix", "every key that begins with the given one"),
-    switch("prev-kv", "show what was deleted"),
-    switch("from-key", "every key from the given one on, by bytes"),
+    switch("prefix", "match all keys with the given prefix"),
+    switch("prev-kv", "print the deleted key-value pairs"),
+    switch(
+        "from-key",
+        "match all keys from the given key onwards, in byte order",
+    ),
     switch("range", "delete a range without a warning"),
 ];
 
@@ -353,29 +363,33 @@ const MEMBER: Command = Command {
             run: Some(run::member::add),
             flags: &[
                 text("peer-urls", "peer URLs of the new member, comma-separated"),
-                switch("learner", "let it learn before it votes"),
+                switch("learner", "add the member as a non-voting learner"),
             ],
             ..Command::new(
                 "add",
                 "add <memberName> [options]",
-                "Tells the cluster of a new member",
+                "Adds a member to the cluster",
             )
         },
         Command {
             run: Some(run::member::list),
-            long: "The simple format lists for each member, separated by commas:\nID, status, name, peer addresses, client addresses, is learner.",
-            ..Command::new("list", "list", "Shows the members of the cluster")
+            long: "The simple format prints these comma-separated fields for each member:\nID, status, name, peer addresses, client addresses, is learner.",
+            ..Command::new("list", "list", "Lists the cluster's members")
         },
         Command {
             run: Some(run::member::promote),
-            ..Command::new("promote", "promote <memberID>", "Lets a learner vote")
+            ..Command::new(
+                "promote",
+                "promote <memberID>",
+                "Promotes a learner to a voting member",
+            )
         },
         Command {
             run: Some(run::member::remove),
             ..Command::new(
                 "remove",
                 "remove <memberID>",
-                "Takes a member out of the cluster",
+                "Removes a member from the cluster",
             )
         },
         Command {
@@ -391,7 +405,11 @@ const MEMBER: Command = Command {
             )
         },
     ],
-    ..Command::new("member", "member <subcommand>", "Membership of the cluster")
+    ..Command::new(
+        "member",
+        "member <subcommand>",
+        "Manages cluster membership",
+    )
 };
 
 const CHECK: Command = Command {
@@ -404,16 +422,16 @@ const CHECK: Command = Command {
                     "prefix",
                     Kind::Text,
                     "/etcdctl-check-datascale/",
-                    "what the written keys begin with",
+                    "prefix for the test keys",
                 ),
                 AUTO_COMPACT,
                 AUTO_DEFRAG,
             ],
-            long: "Asks the first endpoint how much memory it has, before and after keys were written.",
+            long: "Compares the first endpoint's memory usage before and after writing test keys.",
             ..Command::new(
                 "datascale",
                 "datascale [options]",
-                "Measures the memory that a member needs for keys",
+                "Measures a member's memory usage for a given amount of data",
             )
         },
         Command {
@@ -424,7 +442,7 @@ const CHECK: Command = Command {
                     "prefix",
                     Kind::Text,
                     "/etcdctl-check-perf/",
-                    "what the written keys begin with",
+                    "prefix for the test keys",
                 ),
                 AUTO_COMPACT,
                 AUTO_DEFRAG,
@@ -432,14 +450,14 @@ const CHECK: Command = Command {
             ..Command::new(
                 "perf",
                 "perf [options]",
-                "Writes for a minute and judges the speed",
+                "Measures write performance for one minute",
             )
         },
     ],
     ..Command::new(
         "check",
         "check <subcommand>",
-        "Load on a cluster, and whether it bears it",
+        "Runs load tests against a cluster",
     )
 };
 
@@ -447,7 +465,7 @@ const LOAD: Flag = Flag::new(
     "load",
     Kind::Text,
     "s",
-    "how much: s(small), m(medium), l(large) or xl(xLarge)",
+    "workload size: s(small), m(medium), l(large) or xl(xLarge)",
 );
 
 const AUTO_COMPACT: Flag = switch("auto-compact", "compact afterwards");
@@ -457,28 +475,34 @@ const AUTO_DEFRAG: Flag = switch("auto-defrag", "defragment afterwards");
 const MAKE_MIRROR: Command = Command {
     run: Some(run::make_mirror::run),
     flags: &[
-        text("prefix", "only keys that begin so"),
-        text("dest-prefix", "what the mirror's keys begin with instead"),
-        switch("no-dest-prefix", "the mirror's keys are without the prefix"),
-        text("dest-cert", "client certificate file for the mirror"),
-        text("dest-key", "key file of that certificate"),
+        text("prefix", "only mirror keys with this prefix"),
+        text(
+            "dest-prefix",
+            "replace the prefix with this one in the destination",
+        ),
+        switch("no-dest-prefix", "strip the prefix in the destination"),
+        text("dest-cert", "client certificate file for the destination"),
+        text("dest-key", "private key file for --dest-cert"),
         text(
             "dest-cacert",
-            "file of the authorities of the mirror's servers",
+            "CA file for verifying the destination's servers",
         ),
         Flag::new(
             "dest-insecure-transport",
             Kind::Bool,
             "true",
-            "talk to the mirror without TLS where nothing asks for it",
+            "connect to the destination without TLS unless a certificate or https:// is given",
         ),
-        text("dest-user", "user name for the mirror, or name:password"),
-        text("dest-password", "password of --dest-user"),
+        text(
+            "dest-user",
+            "user name for the destination, or name:password",
+        ),
+        text("dest-password", "password for --dest-user"),
     ],
     ..Command::new(
         "make-mirror",
         "make-mirror [options] <destination>",
-        "Copies keys and their changes into another cluster",
+        "Continuously mirrors keys to another cluster",
     )
 };
 
@@ -486,12 +510,12 @@ const SNAPSHOT: Command = Command {
     children: &[
         Command {
             run: Some(run::snapshot::restore_deprecated),
-            flags: restore_flags!(text("data-dir", "the data directory to make"), "0"),
-            long: "Has moved to `etcdutl snapshot restore`.",
+            flags: restore_flags!(text("data-dir", "data directory to create"), "0"),
+            long: "Moved to `etcdutl snapshot restore`.",
             ..Command::new(
                 "restore",
                 "restore <filename> [options]",
-                "Makes a data directory from a snapshot",
+                "Restores a snapshot into a new data directory",
             )
         },
         Command {
@@ -499,18 +523,18 @@ const SNAPSHOT: Command = Command {
             ..Command::new(
                 "save",
                 "save <filename>",
-                "Fetches a snapshot of a member into a file",
+                "Saves a snapshot of a member to a file",
             )
         },
         Command {
             run: Some(run::snapshot::status_deprecated),
-            long: "The simple format lists, separated by commas: hash, revision, total keys, total size.\n\nHas moved to `etcdutl snapshot status`.",
+            long: "The simple format prints these comma-separated fields: hash, revision, total keys, total size.\n\nMoved to `etcdutl snapshot status`.",
             ..Command::new(
                 "status",
                 "status <filename>",
-                "[deprecated] Shows what a snapshot file holds",
+                "[deprecated] Shows the status of a snapshot file",
             )
         },
     ],
-    ..Command::new("snapshot", "snapshot <subcommand>", "Snapshots of a member")
+    ..Command::new("snapshot", "snapshot <subcommand>", "Manages snapshots")
 };

@@ -14,7 +14,7 @@ const WRITE_OUT: Flag = Flag::new(
     "write-out",
     Kind::Text,
     "simple",
-    "how answers are printed: fields, json, protobuf, simple or table",
+    "output format: fields, json, protobuf, simple or table",
 )
 .short('w');
 
@@ -24,14 +24,14 @@ macro_rules! restore_flags {
     ($data_dir:expr, $memory_map:literal) => {
         &[
             $data_dir,
-            Flag::new("wal-dir", Kind::Text, "", "directory of the log, when it isn't to lie below --data-dir"),
+            Flag::new("wal-dir", Kind::Text, "", "WAL directory to create (default: inside --data-dir)"),
             Flag::new("initial-cluster", Kind::Text, "default=http://localhost:2380", "all members of the new cluster as NAME=PEER-URL, comma-separated"),
-            Flag::new("initial-cluster-token", Kind::Text, "etcd-cluster", "token that keeps the new cluster apart from others"),
+            Flag::new("initial-cluster-token", Kind::Text, "etcd-cluster", "token that distinguishes the new cluster from others"),
             Flag::new("initial-advertise-peer-urls", Kind::Text, "http://localhost:2380", "peer URLs of this member"),
             Flag::new("name", Kind::Text, "default", "name of this member"),
-            Flag::new("skip-hash-check", Kind::Bool, "false", "restore without checking the hash at the end (a file copied from a data directory has none)"),
-            Flag::new("bump-revision", Kind::Uint, "0", "add so much to the latest revision"),
-            Flag::new("mark-compacted", Kind::Bool, "false", "mark the latest revision as compacted (goes with --bump-revision, which needs it)"),
+            Flag::new("skip-hash-check", Kind::Bool, "false", "skip the integrity check (required for a file copied from a data directory)"),
+            Flag::new("bump-revision", Kind::Uint, "0", "increase the latest revision by this amount"),
+            Flag::new("mark-compacted", Kind::Bool, "false", "mark the latest revision as compacted (must be used together with --bump-revision)"),
             Flag::new("initial-memory-map-size", Kind::Uint, $memory_map, "accepted for compatibility; the file isn't mapped into memory"),
         ]
     };
@@ -48,14 +48,14 @@ macro_rules! completion {
                 completion!(shell $program, $run, "powershell"),
                 completion!(shell $program, $run, "zsh"),
             ],
-            long: concat!("Prints a script that completes the words of ", $program, " when Tab is pressed. The help of each shell's command says where the script belongs."),
-            ..Command::new("completion", "completion", "Scripts that let a shell complete words")
+            long: concat!("Prints a tab completion script for ", $program, ". See each subcommand's help for how to install it."),
+            ..Command::new("completion", "completion", "Generates shell completion scripts")
         }
     };
     (shell $program:literal, $run:expr, $shell:literal) => {
         Command {
             run: Some($run),
-            flags: &[Flag::new("no-descriptions", Kind::Bool, "false", "offer words without what they mean")],
+            flags: &[Flag::new("no-descriptions", Kind::Bool, "false", "omit descriptions from completions")],
             long: crate::command::completion::about($shell),
             // Only this one of the reference has it so.
             no_flags_in_usage: matches!($shell.as_bytes(), b"bash"),

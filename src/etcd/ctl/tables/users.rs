@@ -12,22 +12,22 @@ pub const AUTH: Command = Command {
     children: &[
         Command {
             run: Some(run::auth::disable),
-            ..Command::new("disable", "disable", "Lets everyone do everything again")
+            ..Command::new("disable", "disable", "Disables authentication")
         },
         Command {
             run: Some(run::auth::enable),
-            ..Command::new("enable", "enable", "Demands that clients log in")
+            ..Command::new("enable", "enable", "Enables authentication")
         },
         Command {
             run: Some(run::auth::status),
-            ..Command::new("status", "status", "Shows whether clients must log in")
+            ..Command::new(
+                "status",
+                "status",
+                "Shows whether authentication is enabled",
+            )
         },
     ],
-    ..Command::new(
-        "auth",
-        "auth <enable or disable>",
-        "Whether clients must log in",
-    )
+    ..Command::new("auth", "auth <enable or disable>", "Manages authentication")
 };
 
 /// `user`.
@@ -39,36 +39,36 @@ pub const USER: Command = Command {
                 switch(
                     "interactive",
                     "true",
-                    "ask for the password on the terminal; false takes a word of standard input",
+                    "prompt for the password; if false, read it from standard input",
                 ),
                 Flag::new(
                     "new-user-password",
                     Kind::Text,
                     "",
-                    "the password, which others on this machine may then see",
+                    "the password (visible to other users of this machine)",
                 ),
                 switch(
                     "no-password",
                     "false",
-                    "a user who can log in with a certificate only",
+                    "create a user that can only authenticate with a certificate",
                 ),
             ],
             ..Command::new(
                 "add",
                 "add <user name or user:password> [options]",
-                "Makes a user",
+                "Creates a user",
             )
         },
         Command {
             run: Some(run::user::delete),
-            ..Command::new("delete", "delete <user name>", "Removes a user")
+            ..Command::new("delete", "delete <user name>", "Deletes a user")
         },
         Command {
             run: Some(run::user::get),
             flags: &[switch(
                 "detail",
                 "false",
-                "what each of the user's roles allows, too",
+                "also show the permissions of each role",
             )],
             ..Command::new("get", "get <user name> [options]", "Shows a user's roles")
         },
@@ -77,19 +77,19 @@ pub const USER: Command = Command {
             ..Command::new(
                 "grant-role",
                 "grant-role <user name> <role name>",
-                "Gives a user a role",
+                "Grants a role to a user",
             )
         },
         Command {
             run: Some(run::user::list_all),
-            ..Command::new("list", "list", "Shows the users")
+            ..Command::new("list", "list", "Lists all users")
         },
         Command {
             run: Some(run::user::passwd),
             flags: &[switch(
                 "interactive",
                 "true",
-                "ask for the password on the terminal; false takes a word of standard input",
+                "prompt for the password; if false, read it from standard input",
             )],
             ..Command::new(
                 "passwd",
@@ -102,23 +102,19 @@ pub const USER: Command = Command {
             ..Command::new(
                 "revoke-role",
                 "revoke-role <user name> <role name>",
-                "Takes a role from a user",
+                "Revokes a role from a user",
             )
         },
     ],
-    ..Command::new("user", "user <subcommand>", "Users")
+    ..Command::new("user", "user <subcommand>", "Manages users")
 };
 
 const RANGE: &[Flag] = &[
-    switch(
-        "prefix",
-        "false",
-        "every key that begins with the given one",
-    ),
+    switch("prefix", "false", "match all keys with the given prefix"),
     switch(
         "from-key",
         "false",
-        "every key from the given one on, by bytes",
+        "match all keys from the given key onwards, in byte order",
     ),
 ];
 
@@ -127,15 +123,15 @@ pub const ROLE: Command = Command {
     children: &[
         Command {
             run: Some(run::role::add),
-            ..Command::new("add", "add <role name>", "Makes a role")
+            ..Command::new("add", "add <role name>", "Creates a role")
         },
         Command {
             run: Some(run::role::delete),
-            ..Command::new("delete", "delete <role name>", "Removes a role")
+            ..Command::new("delete", "delete <role name>", "Deletes a role")
         },
         Command {
             run: Some(run::role::get),
-            ..Command::new("get", "get <role name>", "Shows what a role allows")
+            ..Command::new("get", "get <role name>", "Shows a role's permissions")
         },
         Command {
             run: Some(run::role::grant),
@@ -143,12 +139,12 @@ pub const ROLE: Command = Command {
             ..Command::new(
                 "grant-permission",
                 "grant-permission [options] <role name> <permission type> <key> [endkey]",
-                "Lets a role read or write keys",
+                "Grants a role access to keys",
             )
         },
         Command {
             run: Some(run::role::list),
-            ..Command::new("list", "list", "Shows the roles")
+            ..Command::new("list", "list", "Lists all roles")
         },
         Command {
             run: Some(run::role::revoke),
@@ -156,9 +152,9 @@ pub const ROLE: Command = Command {
             ..Command::new(
                 "revoke-permission",
                 "revoke-permission <role name> <key> [endkey]",
-                "Takes the leave to use keys from a role",
+                "Revokes a role's access to keys",
             )
         },
     ],
-    ..Command::new("role", "role <subcommand>", "Roles")
+    ..Command::new("role", "role <subcommand>", "Manages roles")
 };

@@ -10,7 +10,7 @@ pub static ETCDUTL: Program = Program {
     root: Command {
         persistent: &[WRITE_OUT],
         children: COMMANDS,
-        ..Command::new("etcdutl", "etcdutl", "works on etcd's files")
+        ..Command::new("etcdutl", "etcdutl", "offline tool for etcd's data files")
     },
 };
 
@@ -22,14 +22,17 @@ const COMMANDS: &[Command] = &[
     Command {
         run: Some(run::utl::backup::run),
         flags: &[
-            path("data-dir", "the data directory to copy").required(),
-            path("wal-dir", "its log, when that isn't below --data-dir"),
-            path("backup-dir", "the directory to make").required(),
+            path("data-dir", "data directory to back up").required(),
+            path(
+                "wal-dir",
+                "WAL directory to back up (default: inside --data-dir)",
+            ),
+            path("backup-dir", "backup directory to create").required(),
             path(
                 "backup-wal-dir",
-                "its log, when that isn't to lie below --backup-dir",
+                "WAL directory of the backup (default: inside --backup-dir)",
             ),
-            Flag::new("with-v3", Kind::Bool, "true", "copy what API 3 stored, too"),
+            Flag::new("with-v3", Kind::Bool, "true", "include the v3 data"),
         ],
         ..Command::new(
             "backup",
@@ -41,12 +44,12 @@ const COMMANDS: &[Command] = &[
         run: Some(run::utl::check::run),
         flags: &[path(
             "wal-dir",
-            "the log, when it isn't below the data directory",
+            "WAL directory (default: inside the data directory)",
         )],
         ..Command::new(
             "check",
             "check <data directory, database file or snapshot>",
-            "Says what is wrong with files, and where",
+            "Checks data files for corruption",
         )
     },
     Command {
@@ -60,13 +63,13 @@ const COMMANDS: &[Command] = &[
         ..Command::new(
             "hashkv",
             "hashkv <filename>",
-            "Shows the hash of a file's history",
+            "Shows the hash of a database file's history",
         )
     },
     Command {
         run: Some(run::utl::migrate::run),
         flags: &[
-            path("data-dir", "a data directory that no etcd is using").required(),
+            path("data-dir", "data directory (etcd must be stopped)").required(),
             path(
                 "target-version",
                 "storage version to migrate to: \"3.5\" or \"3.6\"",
@@ -76,7 +79,7 @@ const COMMANDS: &[Command] = &[
                 "force",
                 Kind::Bool,
                 "false",
-                "set the version whatever speaks against it",
+                "set the version even if the migration fails",
             ),
         ],
         ..Command::new(
@@ -92,31 +95,31 @@ const COMMANDS: &[Command] = &[
             "data-dir",
             Kind::Text,
             "",
-            "a data directory that no etcd is using",
+            "data directory (etcd must be stopped)",
         )
         .required()],
         ..Command::new(
             "defrag",
             "defrag",
-            "Gives unused disk space of a data directory back",
+            "Reclaims unused disk space in a data directory",
         )
     },
     Command {
         run: Some(run::help_utl),
-        ..Command::new("help", "help [command]", "Shows the help of a command")
+        ..Command::new("help", "help [command]", "Shows help for a command")
     },
     Command {
         children: &[
             Command {
                 run: Some(run::snapshot::restore),
                 flags: restore_flags!(
-                    Flag::new("data-dir", Kind::Text, "", "the data directory to make").required(),
+                    Flag::new("data-dir", Kind::Text, "", "data directory to create").required(),
                     "10737418240"
                 ),
                 ..Command::new(
                     "restore",
                     "restore <filename> --data-dir {output dir} [options]",
-                    "Makes a data directory from a snapshot",
+                    "Restores a snapshot into a new data directory",
                 )
             },
             Command {
@@ -128,15 +131,15 @@ const COMMANDS: &[Command] = &[
             },
             Command {
                 run: Some(run::snapshot::status),
-                long: "The simple format lists, separated by commas: hash, revision, total keys, total size.",
+                long: "The simple format prints these comma-separated fields: hash, revision, total keys, total size.",
                 ..Command::new(
                     "status",
                     "status <filename>",
-                    "Shows what a snapshot file holds",
+                    "Shows the status of a snapshot file",
                 )
             },
         ],
-        ..Command::new("snapshot", "snapshot <subcommand>", "Snapshots of a member")
+        ..Command::new("snapshot", "snapshot <subcommand>", "Manages snapshots")
     },
     Command {
         run: Some(run::version::etcdutl),

@@ -198,7 +198,7 @@ impl Client {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
             .build()
-            .map_err(|error| fail(format!("the program can't begin to wait: {error}")))?;
+            .map_err(|error| fail(format!("cannot start the async runtime: {error}")))?;
         Ok(Self {
             runtime,
             transport,

@@ -55,7 +55,7 @@ pub fn app() {
     let mut names = commands(COMMANDS);
     names.push((
         "help, h".to_owned(),
-        "Lists the commands, or shows the help of one".to_owned(),
+        "Lists the commands, or shows help for one".to_owned(),
     ));
     let flags: Vec<_> = GLOBAL
         .iter()
@@ -66,7 +66,7 @@ pub fn app() {
         .collect();
     let (names, flags) = (columns(&names), columns(&flags));
     say!(
-        "NAME:\n   etcdctl - Talks to an etcd by its v2 API.\n\nUSAGE:\n   etcdctl [global options] command [command options] [arguments...]\n\nVERSION:\n   {VERSION}\n\nCOMMANDS:\n{names}\nGLOBAL OPTIONS:\n{}",
+        "NAME:\n   etcdctl - Command-line client for etcd (API v2).\n\nUSAGE:\n   etcdctl [global options] command [command options] [arguments...]\n\nVERSION:\n   {VERSION}\n\nCOMMANDS:\n{names}\nGLOBAL OPTIONS:\n{}",
         flags.trim_end_matches('\n')
     );
 }
@@ -116,6 +116,6 @@ pub fn command(command: &Command, above: &str) {
 /// Of `help` itself.
 pub fn help(above: &str) {
     say!(
-        "NAME:\n   {above} help - Lists the commands, or shows the help of one\n\nUSAGE:\n   {above} help [command]"
+        "NAME:\n   {above} help - Lists the commands, or shows help for one\n\nUSAGE:\n   {above} help [command]"
     );
 }

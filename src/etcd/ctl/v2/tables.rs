@@ -36,7 +36,7 @@ pub const GLOBAL: &[Flag] = &[
     yes("debug", "show each request as a cURL command"),
     yes(
         "no-sync",
-        "use the endpoints as given, do not ask the members for theirs",
+        "use the given endpoints instead of syncing them from the cluster",
     ),
     Flag {
         value: "simple",
@@ -44,108 +44,100 @@ pub const GLOBAL: &[Flag] = &[
             "output, o",
             Kind::Text,
             "\"simple\"",
-            "form of the answer (simple, `extended` or `json`)",
+            "output format (simple, `extended` or `json`)",
         )
     },
     text(
         "discovery-srv, D",
-        "domain whose SRV records name the endpoints",
+        "domain whose SRV records list the endpoints",
     ),
-    yes("insecure-discovery", "take SRV records for plain HTTP, too"),
-    text("peers, C", "old name of --endpoints"),
-    text("endpoint", "old name of --endpoints"),
+    yes(
+        "insecure-discovery",
+        "also accept SRV records for plain HTTP",
+    ),
+    text("peers, C", "deprecated alias for --endpoints"),
+    text("endpoint", "deprecated alias for --endpoints"),
     text(
         "endpoints",
         "comma-separated URLs of members (default: \"http://127.0.0.1:2379,http://127.0.0.1:4001\")",
     ),
-    text("cert-file", "file of the client's certificate"),
-    text("key-file", "file of the client's key"),
-    text(
-        "ca-file",
-        "file of the authorities that servers are trusted by",
-    ),
+    text("cert-file", "client certificate file"),
+    text("key-file", "client key file"),
+    text("ca-file", "CA file for verifying server certificates"),
     text(
         "username, u",
-        "name[:password]; asks for the password if it is not given",
+        "name[:password]; prompts for the password if omitted",
     ),
     flag(
         "timeout",
         Kind::Duration,
         "2000000000",
-        "limit of one request",
+        "timeout for each request",
     ),
     flag(
         "total-timeout",
         Kind::Duration,
         "5000000000",
-        "limit of the command, watches excepted",
+        "timeout for the whole command, except watches",
     ),
     yes("version, v", "print the version"),
 ];
 
-const TTL: Flag = int("ttl", "seconds that it lives; 0 for ever");
+const TTL: Flag = int("ttl", "TTL in seconds; 0 never expires");
 const SORT: Flag = yes("sort", "sort by name");
-const QUORUM: Flag = yes("quorum, q", "read what a quorum agrees on");
-const AFTER: Flag = int("after-index", "begin after this index");
-const ROLES: Flag = flag(
-    "roles",
-    Kind::List,
-    "",
-    "a role; may be given several times",
-);
+const QUORUM: Flag = yes("quorum, q", "perform a quorum read");
+const AFTER: Flag = int("after-index", "start after this index");
+const ROLES: Flag = flag("roles", Kind::List, "", "role name; can be repeated");
 
 const PERMISSIONS: &[Flag] = &[
-    text("path", "the path, or its beginning and *"),
-    yes("read", "reading only"),
-    yes("write", "writing only"),
+    text("path", "a path, or a prefix followed by *"),
+    yes("read", "read access only"),
+    yes("write", "write access only"),
     yes("readwrite, rw", "both"),
 ];
 
 /// All commands.
 pub const COMMANDS: &[Command] = &[
     Command {
-        usage: "[deprecated] back up a data directory that no member uses.",
-        description: "Copies the data directory of a member that does not run.\n\nThe same as `etcdutl backup`; of a member that runs, `etcdctl snapshot save` makes a\nbackup.\n\n",
+        usage: "[deprecated] back up the data directory of a stopped member.",
+        description: "Copies the data directory of a stopped member.\n\nSame as `etcdutl backup`. To back up a running member, use\n`etcdctl snapshot save`.\n\n",
         flags: &[
-            text("data-dir", "data directory of the member"),
-            text("wal-dir", "its directory of logs, if that is another"),
-            text("backup-dir", "directory to write"),
-            text(
-                "backup-wal-dir",
-                "directory to write logs to, if that is another",
-            ),
-            yes("with-v3", "copy the v3 keys, too"),
+            text("data-dir", "data directory to back up"),
+            text("wal-dir", "WAL directory to back up, if separate"),
+            text("backup-dir", "backup directory to create"),
+            text("backup-wal-dir", "WAL directory of the backup, if separate"),
+            yes("with-v3", "include the v3 data"),
         ],
         action: Some(backup::run),
         ..Command::new("backup", "", "--data-dir=... --backup-dir={output}")
     },
     Command {
-        flags: &[yes("forever, f", "look again every 10 seconds")],
+        flags: &[yes("forever, f", "repeat the check every 10 seconds")],
         action: Some(cluster_health::run),
-        ..Command::new("cluster-health", " ", "ask every member how it is")
+        ..Command::new("cluster-health", " ", "check the health of every member")
     },
     Command {
         flags: &[
             yes(
                 "in-order",
-                "make a key below <key> that is named by its place in the order",
+                "create a sequentially named key in the directory <key>",
             ),
             TTL,
         ],
         action: Some(mk::run),
-        ..Command::new("mk", "<key> <value>", "make a key that is not there yet")
+        ..Command::new("mk", "<key> <value>", "create a new key")
     },
     Command {
         flags: &[TTL],
         action: Some(mkdir::make),
-        ..Command::new("mkdir", "<key>", "make a directory that is not there yet")
+        ..Command::new("mkdir", "<key>", "create a new directory")
     },
     Command {
         flags: &[
             yes("dir", "remove it if it is a key or an empty directory"),
-            yes("recursive, r", "remove a directory with all below it"),
-            text("with-value", "only if this is its value"),
-            int("with-index", "only if this is its index"),
+            yes("recursive, r", "remove a directory and its contents"),
+            text("with-value", "require this current value"),
+            int("with-index", "require this current index"),
         ],
         action: Some(rm::run),
         ..Command::new("rm", "<key>", "remove a key or a directory")
@@ -162,19 +154,19 @@ pub const COMMANDS: &[Command] = &[
     Command {
         flags: &[
             SORT,
-            yes("recursive, r", "show all below it"),
-            yes("p", "show directories with a slash at the end"),
+            yes("recursive, r", "list subdirectories recursively"),
+            yes("p", "append a slash to directory names"),
             QUORUM,
         ],
         action: Some(ls::run),
         ..Command::new("ls", "[key]", "list a directory")
     },
     Command {
-        description: "Sets the value of a key, which is made if it is not there.\n\n   A value that begins with '-' looks like a flag; put '--' before the key:\n\n   $ set -- <key> <value>",
+        description: "Sets the value of a key, creating the key if necessary.\n\n   A value that begins with '-' looks like a flag; put '--' before the key:\n\n   $ set -- <key> <value>",
         flags: &[
             TTL,
-            text("swap-with-value", "only if this is its value now"),
-            int("swap-with-index", "only if this is its index now"),
+            text("swap-with-value", "require this current value"),
+            int("swap-with-index", "require this current index"),
         ],
         action: Some(set::run),
         ..Command::new("set", "<key> <value>", "set the value of a key")
@@ -182,46 +174,34 @@ pub const COMMANDS: &[Command] = &[
     Command {
         flags: &[TTL],
         action: Some(mkdir::set),
-        ..Command::new(
-            "setdir",
-            "<key>",
-            "make a directory, or change how long one lives",
-        )
+        ..Command::new("setdir", "<key>", "create a directory, or update its TTL")
     },
     Command {
         flags: &[TTL],
         action: Some(update::run),
-        ..Command::new(
-            "update",
-            "<key> <value>",
-            "set the value of a key that is there",
-        )
+        ..Command::new("update", "<key> <value>", "update an existing key")
     },
     Command {
         flags: &[TTL],
         action: Some(mkdir::update),
-        ..Command::new(
-            "updatedir",
-            "<key> <value>",
-            "change how long a directory lives",
-        )
+        ..Command::new("updatedir", "<key> <value>", "update a directory's TTL")
     },
     Command {
         flags: &[
-            yes("forever, f", "show every change, until CTRL+C"),
+            yes("forever, f", "keep watching until CTRL+C"),
             AFTER,
-            yes("recursive, r", "watch all below it, too"),
+            yes("recursive, r", "also watch all child keys"),
         ],
         action: Some(watch::run),
-        ..Command::new("watch", "<key>", "wait for a change of a key")
+        ..Command::new("watch", "<key>", "watch a key for changes")
     },
     Command {
-        flags: &[AFTER, yes("recursive, r", "watch all below it, too")],
+        flags: &[AFTER, yes("recursive, r", "also watch all child keys")],
         action: Some(exec_watch::run),
         ..Command::new(
             "exec-watch",
             "<key> <command> [args...]",
-            "run a program at every change of a key",
+            "run a command whenever a key changes",
         )
     },
     Command {
@@ -232,11 +212,11 @@ pub const COMMANDS: &[Command] = &[
             },
             Command {
                 action: Some(member::add),
-                ..Command::new("add", "<name> <peerURL>", "let a new member in")
+                ..Command::new("add", "<name> <peerURL>", "add a member")
             },
             Command {
                 action: Some(member::remove),
-                ..Command::new("remove", "<memberID>", "put a member out")
+                ..Command::new("remove", "<memberID>", "remove a member")
             },
             Command {
                 action: Some(member::update),
@@ -247,13 +227,13 @@ pub const COMMANDS: &[Command] = &[
                 )
             },
         ],
-        ..Command::new("member", "", "the members of the cluster")
+        ..Command::new("member", "", "manage cluster membership")
     },
     Command {
         children: &[
             Command {
                 action: Some(user::add),
-                ..Command::new("add", "<user>", "make a user")
+                ..Command::new("add", "<user>", "create a user")
             },
             Command {
                 action: Some(user::get),
@@ -270,29 +250,29 @@ pub const COMMANDS: &[Command] = &[
             Command {
                 flags: &[ROLES],
                 action: Some(user::grant),
-                ..Command::new("grant", "<user>", "give roles to a user")
+                ..Command::new("grant", "<user>", "grant roles to a user")
             },
             Command {
                 flags: &[ROLES],
                 action: Some(user::revoke),
-                ..Command::new("revoke", "<user>", "take roles from a user")
+                ..Command::new("revoke", "<user>", "revoke roles from a user")
             },
             Command {
                 action: Some(user::passwd),
                 ..Command::new("passwd", "<user>", "change the password of a user")
             },
         ],
-        ..Command::new("user", "", "the users of the v2 API")
+        ..Command::new("user", "", "manage v2 users")
     },
     Command {
         children: &[
             Command {
                 action: Some(role::add),
-                ..Command::new("add", "<role> ", "make a role")
+                ..Command::new("add", "<role> ", "create a role")
             },
             Command {
                 action: Some(role::get),
-                ..Command::new("get", "<role>", "show what a role may do")
+                ..Command::new("get", "<role>", "show a role's permissions")
             },
             Command {
                 action: Some(role::list),
@@ -305,27 +285,27 @@ pub const COMMANDS: &[Command] = &[
             Command {
                 flags: PERMISSIONS,
                 action: Some(role::grant),
-                ..Command::new("grant", "<role>", "let a role into a path")
+                ..Command::new("grant", "<role>", "grant a role access to a path")
             },
             Command {
                 flags: PERMISSIONS,
                 action: Some(role::revoke),
-                ..Command::new("revoke", "<role>", "keep a role out of a path")
+                ..Command::new("revoke", "<role>", "revoke a role's access to a path")
             },
         ],
-        ..Command::new("role", "", "the roles of the v2 API")
+        ..Command::new("role", "", "manage v2 roles")
     },
     Command {
         children: &[
             Command {
                 action: Some(auth::enable),
-                ..Command::new("enable", " ", "let in only who has a password")
+                ..Command::new("enable", " ", "enable authentication")
             },
             Command {
                 action: Some(auth::disable),
-                ..Command::new("disable", " ", "let everyone in")
+                ..Command::new("disable", " ", "disable authentication")
             },
         ],
-        ..Command::new("auth", "", "authentication by the v2 API")
+        ..Command::new("auth", "", "manage v2 authentication")
     },
 ];

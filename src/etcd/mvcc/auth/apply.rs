@@ -205,7 +205,7 @@ impl Auth {
             }));
         }
         Err(Error::Unsupported(
-            "a request of a kind that etcd 3.5 does not know".into(),
+            "a request type unknown to etcd 3.5".into(),
         ))
     }
 }

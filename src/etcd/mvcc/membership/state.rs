@@ -147,7 +147,7 @@ fn read_context(change: &ConfChange) -> Result<Context> {
     let context = Context::from_json(change.context()).map_err(bad)?;
     if context.member.id != change.node_id {
         return Err(bad(format!(
-            "the change is about member {:x}, its context about member {:x}",
+            "the configuration change is for member {:x}, but its context is for member {:x}",
             change.node_id, context.member.id
         )));
     }

@@ -35,7 +35,7 @@ fn what_does_not_belong_there_is_named() {
         (bucket::ALARM, b"\xff\xff", b"", "bucket `alarm`"),
         (bucket::MEMBERS, b"zz", b"{}", "a member id in hex"),
         (bucket::MEMBERS, b"12", b"{", "a member as JSON"),
-        (bucket::META, bucket::TERM, b"1", "a number of 8 bytes"),
+        (bucket::META, bucket::TERM, b"1", "an 8-byte number"),
         (
             bucket::META,
             bucket::CONF_STATE,

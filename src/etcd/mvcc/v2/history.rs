@@ -59,7 +59,7 @@ impl History {
             Ok(())
         } else {
             Err(format!(
-                "the ring of events does not fit together: {} events, size {}, front {}, back {}, capacity {}",
+                "the event history is inconsistent: {} events, size {}, front {}, back {}, capacity {}",
                 queue.events.len(),
                 queue.size,
                 queue.front,

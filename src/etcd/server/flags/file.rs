@@ -183,7 +183,7 @@ fn refuse_client_names(value: &Value, key: &str) -> Result<(), String> {
         Value::Array(names) if names.iter().all(Value::is_string) => match names.is_empty() {
             true => Ok(()),
             false => Err(format!(
-                "{key} is not supported by this server: it limits the names of peers alone (peer-transport-security.allowed-cn)"
+                "{key} is not supported by this server: only peer names can be restricted (peer-transport-security.allowed-cn)"
             )),
         },
         _ => Err(mismatch(value, key, "[]string")),

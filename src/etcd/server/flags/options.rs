@@ -143,7 +143,7 @@ fn check_support(
                 return Err(format!("{shown} is not supported by this server: {why}"));
             }
             Support::Warned(why) => {
-                let text = format!("{shown} changes nothing in this server: {why}");
+                let text = format!("{shown} has no effect in this server: {why}");
                 warnings.push(("etcdmain/config.go:374", text));
             }
             Support::Full | Support::NoDifference(_) => {}

@@ -67,20 +67,21 @@ pub fn find(name: &str) -> Option<&'static Flag> {
     FLAGS.iter().find(|flag| flag.name == name)
 }
 
-const DISCOVERY: Support =
-    Support::Refused("bootstrap by a discovery service is not implemented; use --initial-cluster");
-const SRV: Support =
-    Support::Refused("bootstrap by DNS SRV records is not implemented; use --initial-cluster");
+const DISCOVERY: Support = Support::Refused(
+    "bootstrapping from a discovery service is not implemented; use --initial-cluster",
+);
+const SRV: Support = Support::Refused(
+    "bootstrapping from DNS SRV records is not implemented; use --initial-cluster",
+);
 const PROXY: Support =
-    Support::NoDifference("it is about the v2 proxy, and --proxy itself is refused");
+    Support::NoDifference("it configures the v2 proxy, which is not implemented");
 const V2_OVER_V3: Support = Support::Refused(
-    "the v2 API over v3 keys is not implemented; --enable-v2 has a store of its own",
+    "v2 emulation on the v3 store is not implemented; --enable-v2 uses a separate store",
 );
 const TRACING: Support = Support::Refused("distributed tracing is not implemented");
-const ROTATION: Support =
-    Support::Refused("log rotation is not implemented; rotate the file from outside");
+const ROTATION: Support = Support::Refused("log rotation is not implemented; use an external tool");
 const HASH_CHECK: Support =
-    Support::Refused("the comparison of compaction hashes between members is not implemented");
+    Support::Refused("comparing compaction hashes between members is not implemented");
 
 use Kind::{Bool, Duration, Ignored, Int, OneOf, Text, Uint, Uint32, Urls, Words};
 use Support::{Full, NoDifference, Refused, Warned};
@@ -108,7 +109,7 @@ pub const FLAGS: &[Flag] = &[
         Text,
         "",
         NoDifference(
-            "free pages are kept in one way whatever the word; nothing of it reaches the file",
+            "there is only one freelist implementation, and the type does not affect the file",
         ),
     ),
     flag("backend-batch-interval", Duration, "0s", Full),
@@ -121,7 +122,7 @@ pub const FLAGS: &[Flag] = &[
         "grpc-keepalive-min-time",
         Duration,
         "5s",
-        Warned("clients that ping often are never sent away"),
+        Warned("clients are never disconnected for pinging too often"),
     ),
     flag("grpc-keepalive-interval", Duration, "2h0m0s", Full),
     flag("grpc-keepalive-timeout", Duration, "20s", Full),
@@ -155,7 +156,7 @@ pub const FLAGS: &[Flag] = &[
         "discovery-fallback",
         OneOf(&["proxy", "exit"]),
         "proxy",
-        NoDifference("it says what to do when discovery fails, and discovery itself is refused"),
+        NoDifference("it configures discovery, which is not implemented"),
     ),
     flag("discovery-proxy", Text, "", DISCOVERY),
     flag("discovery-srv", Text, "", SRV),
@@ -169,7 +170,7 @@ pub const FLAGS: &[Flag] = &[
         "v2-deprecation",
         OneOf(&["not-yet", "write-only", "write-only-drop-data", "gone"]),
         "not-yet",
-        Refused("only the stage of etcd 3.5, not-yet, is implemented"),
+        Refused("only not-yet, the default in etcd 3.5, is implemented"),
     ),
     // Security
     flag("cert-file", Text, "", Full),
@@ -206,7 +207,7 @@ pub const FLAGS: &[Flag] = &[
         "enable-pprof",
         Bool,
         "false",
-        Warned("Go's profiles do not exist here, so that /debug/pprof answers 404"),
+        Warned("Go profiling is not available, so /debug/pprof returns 404"),
     ),
     flag("metrics", Text, "basic", Full),
     flag("listen-metrics-urls", Urls, "", Full),
@@ -257,7 +258,7 @@ pub const FLAGS: &[Flag] = &[
         "proxy",
         OneOf(&["off", "readonly", "on"]),
         "off",
-        Refused("the v2 proxy is not implemented; let clients talk to the members"),
+        Refused("the v2 proxy is not implemented; connect clients directly to the members"),
     ),
     flag("proxy-failure-wait", Uint, "5000", PROXY),
     flag("proxy-refresh-interval", Uint, "30000", PROXY),

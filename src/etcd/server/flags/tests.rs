@@ -189,7 +189,7 @@ fn validation_speaks_the_references_words() {
         ),
         (
             &["--experimental-enable-v2v3=/v2"],
-            "--experimental-enable-v2v3=\"/v2\" is not supported by this server: the v2 API over v3 keys is not implemented; --enable-v2 has a store of its own",
+            "--experimental-enable-v2v3=\"/v2\" is not supported by this server: v2 emulation on the v3 store is not implemented; --enable-v2 uses a separate store",
         ),
     ] {
         assert_eq!(options(words).err().as_deref(), Some(error));
@@ -249,7 +249,7 @@ fn a_file_stands_in_for_flags() {
             .err()
             .as_deref(),
         Some(
-            "client-transport-security.allowed-cn is not supported by this server: it limits the names of peers alone (peer-transport-security.allowed-cn)"
+            "client-transport-security.allowed-cn is not supported by this server: only peer names can be restricted (peer-transport-security.allowed-cn)"
         )
     );
     // A flag that the file has no key for.

@@ -256,7 +256,7 @@ impl Driver {
         let is_reply = message.msg_type == lib::MessageType::MsgAppendResponse;
         // A message that raft has no use for, such as a reply from a removed member.
         if let Err(error) = self.node.step(message) {
-            crate::debug!("raft/node.go:356", "a message was passed over",
+            crate::debug!("raft/node.go:356", "dropped a raft message",
                 "from" => format!("{from:x}"), "error" => error.to_string());
         }
         if is_reply && let Some(progress) = self.node.raft.mut_prs().get_mut(from) {

@@ -47,7 +47,7 @@ fn configure(args: &[String]) -> Configured {
     let words = args.get(1..).unwrap_or_default();
     if let Some(command @ ("gateway" | "grpc-proxy")) = words.first().map(String::as_str) {
         eprintln!(
-            "Error: the proxy \"etcd {command}\" is not supported by this server; let clients talk to the members"
+            "Error: the proxy \"etcd {command}\" is not supported by this server; connect clients directly to the members"
         );
         return Configured::Done(ExitCode::FAILURE);
     }
@@ -148,7 +148,7 @@ fn read_settings(mut values: Values) -> Result<Values, String> {
         fs::read_to_string(&path).map_err(|error| format!("open {path}: {}", go::errno(&error)))?;
     let (values, unknown) = flags::parse_file(&text)?;
     for key in unknown {
-        crate::warn!("embed/config.go:545", "found a key that means nothing in the configuration file", "path" => path, "key" => key);
+        crate::warn!("embed/config.go:545", "found an unknown key in the configuration file", "path" => path, "key" => key);
     }
     crate::info!(
         "etcdmain/config.go:374",

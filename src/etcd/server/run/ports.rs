@@ -160,7 +160,7 @@ async fn open_clients(
         if let Some((_, other)) = bound.iter().find(|(known, _)| *known == place) {
             return Err(Failure::start(if *other == http_only {
                 format!(
-                    "{url}: a port that speaks TLS and plain text at once is not supported by this server; use two ports"
+                    "{url}: serving TLS and plain text on the same port is not supported by this server; use two ports"
                 )
             } else {
                 format!(

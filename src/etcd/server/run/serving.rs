@@ -92,7 +92,7 @@ pub(super) async fn serve(options: &Options, initialized: bool) -> ExitCode {
             return fail(
                 options,
                 initialized,
-                &Failure::start(format!("signals can't be caught: {error}")),
+                &Failure::start(format!("cannot install signal handlers: {error}")),
             );
         }
     };

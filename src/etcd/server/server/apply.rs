@@ -299,7 +299,7 @@ impl Applier {
             "incoming-leader-snapshot-term" => metadata.term);
         let trouble = |what: &str, error: &dyn std::fmt::Display| {
             EtcdError::Storage(format!(
-                "the leader's snapshot can't be taken over: {what}: {error}"
+                "cannot apply the leader's snapshot: {what}: {error}"
             ))
         };
         let path = self
@@ -311,7 +311,7 @@ impl Applier {
         std::fs::rename(&path, &self.db_path)
             .map_err(|error| trouble("failed to rename database snapshot file", &error))?;
         let db = bolt::Db::open(&self.db_path, self.server.0.bolt_options.clone())
-            .map_err(|error| trouble("its db file", &error))?;
+            .map_err(|error| trouble("database file", &error))?;
         self.store().restore_from(db.clone())?;
         // The leader may have been in the middle of one.
         if self.store().compaction_pending().is_some() {
@@ -324,7 +324,7 @@ impl Applier {
         self.store().set_membership(membership);
         crate::info!("etcdserver/server.go:1399", "restoring v2 store");
         snapshots::recover_v2(self.store(), &snapshot)
-            .map_err(|error| trouble("its v2 store", &error))?;
+            .map_err(|error| trouble("v2 store", &error))?;
         crate::info!("etcdserver/server.go:1409", "restored v2 store");
 
         let transport = self.server.transport();

@@ -107,7 +107,7 @@ async fn open(
             opening.await
         }
     };
-    opened.map_err(|_| EtcdError::Storage("opening the data directory has panicked".into()))?
+    opened.map_err(|_| EtcdError::Storage("panic while opening the data directory".into()))?
 }
 
 struct Paths {

@@ -130,7 +130,7 @@ impl EtcdError {
             .map(String::as_str)
             .or_else(|| panic.downcast_ref::<&str>().copied())
             .unwrap_or("no reason was given");
-        Self::Storage(format!("a task of the member panicked: {text}"))
+        Self::Storage(format!("a server task panicked: {text}"))
     }
 
     /// The gRPC code that etcd answers with.
@@ -195,7 +195,7 @@ mod tests {
         let panicked = tokio::spawn(async { panic!("page {} is gone", 7) }).await;
         assert_eq!(
             EtcdError::of_task(panicked.unwrap_err()).to_string(),
-            "a task of the member panicked: page 7 is gone"
+            "a server task panicked: page 7 is gone"
         );
         let task = tokio::spawn(std::future::pending::<()>());
         task.abort();

@@ -308,6 +308,6 @@ impl Server {
 
 fn unexpected(response: &Response) -> EtcdError {
     EtcdError::Storage(format!(
-        "the state machine gave an answer of another kind than was asked for: {response:?}"
+        "unexpected response type from the state machine: {response:?}"
     ))
 }

@@ -44,7 +44,7 @@ impl Drop for Watched {
     fn drop(&mut self) {
         if thread::panicking() {
             self.0
-                .fail(EtcdError::Storage(format!("{} has panicked", self.1)));
+                .fail(EtcdError::Storage(format!("{} panicked", self.1)));
         }
     }
 }
@@ -158,7 +158,7 @@ impl Server {
         waiting_reads: mpsc::UnboundedReceiver<super::reads::Waiting>,
     ) -> Result<(), EtcdError> {
         let thread_error =
-            |error: std::io::Error| EtcdError::Start(format!("a thread can't be started: {error}"));
+            |error: std::io::Error| EtcdError::Start(format!("cannot start a thread: {error}"));
         let config = &self.0.config;
         let node = self.raft_node(&boot)?;
         let (done, done_receiver) = mpsc::unbounded_channel();
@@ -317,7 +317,7 @@ impl Server {
         match raft_loop.await {
             Ok(Ok(())) => {}
             Ok(Err(error)) => self.fail(error),
-            Err(_) => self.fail(EtcdError::Storage("the raft loop has panicked".into())),
+            Err(_) => self.fail(EtcdError::Storage("the raft loop panicked".into())),
         }
         self.0.stopping.cancel();
         self.transport().stop();

@@ -53,7 +53,7 @@ impl Server {
         match self.propose_v2_for_answer(request).await {
             Ok(Response::V2(done)) => Ok(done?),
             Ok(other) => Err(Refused::Server(EtcdError::Storage(format!(
-                "the v2 store gave an answer of another kind than was asked for: {other:?}"
+                "unexpected response type from the v2 store: {other:?}"
             )))),
             Err(error) => Err(Refused::Server(error)),
         }

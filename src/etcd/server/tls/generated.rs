@@ -45,7 +45,9 @@ pub fn self_signed(dir: &Path, hosts: &[String], years: u64) -> Result<TlsInfo, 
             .checked_add(Duration::days(
                 i64::try_from(years).unwrap_or(i64::MAX / 365) * 365,
             ))
-            .ok_or_else(|| TlsError::Generate(format!("there is no date {years} years ahead")))?;
+            .ok_or_else(|| {
+                TlsError::Generate(format!("a validity of {years} years is out of range"))
+            })?;
         crate::warn!("transport/listener.go:282", "automatically generate certificates",
             "certificate-validity-bound-not-after" => shown(until));
         let (cert_pem, key_pem) = issue(hosts, until)?;

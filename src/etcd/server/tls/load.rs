@@ -55,7 +55,7 @@ pub(super) fn roots(path: &Path) -> Result<RootCertStore, TlsError> {
     if store.is_empty() {
         return Err(content(
             path,
-            "the file holds no certificate in PEM, so that no client or peer could be trusted",
+            "the file contains no PEM certificate, so no client or peer would be trusted",
         ));
     }
     Ok(store)

@@ -68,7 +68,7 @@ pub enum TlsError {
     UnknownCipherSuite(String),
     /// A cipher suite of old that rustls leaves out on purpose.
     #[error(
-        "TLS cipher suite {0:?} is not supported by this server: it has neither forward secrecy nor authenticated encryption; name one of the ECDHE suites with GCM or CHACHA20"
+        "TLS cipher suite {0:?} is not supported by this server, which requires forward secrecy and authenticated encryption; use an ECDHE suite with GCM or CHACHA20"
     )]
     WeakCipherSuite(String),
     /// A file can't be read.
@@ -97,11 +97,11 @@ pub enum TlsError {
     #[error("selfSignedCertValidity is invalid,it should be greater than 0")]
     NoValidity,
     /// A certificate of the member's own can't be made.
-    #[error("the member can't make itself a certificate: {0}")]
+    #[error("cannot generate a self-signed certificate: {0}")]
     Generate(String),
     /// No CA was named and the system has none.
     #[error(
-        "no trusted CA is named and the system has no bundle of certificates in {0}; name one with --trusted-ca-file or --peer-trusted-ca-file"
+        "no trusted CA is configured and there is no system CA bundle in {0}; set --trusted-ca-file or --peer-trusted-ca-file"
     )]
     NoRoots(String),
 }

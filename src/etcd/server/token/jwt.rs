@@ -75,8 +75,8 @@ impl Jwt {
             serde_json::from_slice(&BASE64.decode(segment).ok()?).ok()
         };
         let signed = &token[..header.len() + 1 + claims.len()];
-        let header = parsed(header).ok_or("the header is not base64 of JSON")?;
-        let claims = parsed(claims).ok_or("the claims are not base64 of JSON")?;
+        let header = parsed(header).ok_or("the header is not base64-encoded JSON")?;
+        let claims = parsed(claims).ok_or("the claims are not base64-encoded JSON")?;
         // Whoever makes the token must not choose how it is checked.
         if header.get("alg").and_then(Value::as_str) != Some(&self.method) {
             return Err("invalid signing method");
@@ -91,8 +91,8 @@ impl Jwt {
         let username = claims.get("username").and_then(Value::as_str);
         let revision = claims.get("revision").and_then(Value::as_f64);
         Ok(AuthInfo {
-            username: username.ok_or("it names no user")?.to_owned(),
-            revision: revision.ok_or("it names no revision")? as u64,
+            username: username.ok_or("the username claim is missing")?.to_owned(),
+            revision: revision.ok_or("the revision claim is missing")? as u64,
         })
     }
 
@@ -205,7 +205,10 @@ mod tests {
                 with_header("{\"typ\":\"JWT\",\"alg\":\"HS256\"}"),
                 "signature is invalid",
             ),
-            (with_header("nonsense"), "the header is not base64 of JSON"),
+            (
+                with_header("nonsense"),
+                "the header is not base64-encoded JSON",
+            ),
         ];
         for (token, why) in rows {
             assert_eq!(jwt.read(&token, 1), Err(why), "{token}");

@@ -128,7 +128,7 @@ fn lease_reply(url: &str, path: &str, reply: Reply) -> Result<Bytes, EtcdError> 
 }
 
 fn undecodable(url: &str, path: &str, error: &dyn std::fmt::Display) -> EtcdError {
-    EtcdError::Peer(format!("{url}{path} answered what can't be read: {error}"))
+    EtcdError::Peer(format!("invalid response from {url}{path}: {error}"))
 }
 
 impl PeerClient for Requests {

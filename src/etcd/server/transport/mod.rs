@@ -131,8 +131,7 @@ impl Network for PeerNetwork {
         });
         if self.started.set(Arc::clone(&transport)).is_err() {
             return Err(EtcdError::Start(
-                "the peer transport has been started already; this is a mistake in the program"
-                    .into(),
+                "the peer transport was started twice; this is a bug".into(),
             ));
         }
         Ok(transport)

@@ -18,7 +18,7 @@ pub async fn metrics(context: &Context) -> String {
     family(
         &mut out,
         "kubernetes_build_info",
-        "The version that is served; always 1.",
+        "Always 1; the labels give the server's version.",
     );
     // Writing to a String cannot fail.
     let _ = writeln!(
@@ -28,7 +28,7 @@ pub async fn metrics(context: &Context) -> String {
     family(
         &mut out,
         "apiserver_storage_objects",
-        "How many objects of a resource are stored; -1 where etcd did not answer.",
+        "Number of stored objects by resource; -1 if etcd did not respond.",
     );
     for (name, count) in stored(context).await {
         let _ = writeln!(
@@ -86,17 +86,17 @@ fn process(out: &mut String) {
         ),
         (
             "process_resident_memory_bytes",
-            "Memory in use, in bytes.",
+            "Resident memory, in bytes.",
             bytes("VmRSS:"),
         ),
         (
             "process_start_time_seconds",
-            "When the process started, in seconds since 1970.",
+            "Process start time, in seconds since the Unix epoch.",
             started,
         ),
         (
             "process_virtual_memory_bytes",
-            "Memory that is mapped, in bytes.",
+            "Virtual memory, in bytes.",
             bytes("VmSize:"),
         ),
     ] {

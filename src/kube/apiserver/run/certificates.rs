@@ -69,7 +69,7 @@ pub(super) fn clients(
 /// TLS of the server itself.
 pub(super) fn server(flags: &Flags) -> Result<Fresh<Arc<ServerConfig>>, String> {
     let pair = pair(flags, "tls-cert-file", "tls-private-key-file")?
-        .ok_or("--tls-cert-file and --tls-private-key-file must be given")?;
+        .ok_or("--tls-cert-file and --tls-private-key-file are required")?;
     let authority = flags.get("client-ca-file").map(PathBuf::from);
     let mut files = vec![pair.0.clone(), pair.1.clone()];
     files.extend(authority.clone());

@@ -60,7 +60,7 @@ impl<T: Clone> Fresh<T> {
                     crate::log::info(&klog::structured(text, &[("name", &name)]));
                 }
                 Err(error) => {
-                    let text = "Failed to load new certificates, the old ones stay";
+                    let text = "Failed to load new certificates, keeping the old ones";
                     let fields = [("err", error.to_string()), ("name", name)];
                     let fields = fields.each_ref().map(|(key, value)| (*key, value.as_str()));
                     crate::log::error(&klog::structured(text, &fields));

@@ -15,8 +15,7 @@ pub fn simulated(pod: &Value) -> Option<String> {
         .iter()
         .find(|container| !kube_api::image::runs(text(container, "image")))?;
     Some(format!(
-        "the container \"{}\" is simulated: kubedrill has no image of {} to run commands in\n\
-         Nothing was created. Without -i, -t, --attach and --rm the Pod is made, and gets an address.",
+        "the container \"{}\" is simulated: kubedrill has no image of {} to run commands in\nNothing was created. To create the Pod anyway, omit -i, -t, --attach and --rm.",
         text(container, "name"),
         text(container, "image")
     ))

@@ -31,7 +31,7 @@ impl Shape {
         let start = key.len();
         key.resize(start + self.key_bytes, 0);
         getrandom::fill(&mut key[start..start + RANDOM_BYTES])
-            .map_err(|error| Exit::error(format!("no randomness: {error}")))?;
+            .map_err(|error| Exit::error(format!("cannot generate random bytes: {error}")))?;
         Ok(pb::PutRequest {
             key: key.into(),
             value: vec![0; self.value_bytes].into(),

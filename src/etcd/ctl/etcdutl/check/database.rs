@@ -56,7 +56,7 @@ pub fn check(
             let text = error.to_string();
             let prefix = format!("{}: ", path.display());
             let why = text.strip_prefix(&prefix).unwrap_or(&text);
-            report.error(place, format!("no database: {why}"));
+            report.error(place, format!("not a valid database: {why}"));
             return Ok(None);
         }
     };
@@ -101,7 +101,7 @@ fn check_hash(path: &Path, place: &str, report: &mut Report) -> Result<(), Offli
             report.error(
                 place,
                 format!(
-                    "{length} bytes are neither whole pages nor whole pages and a hash; the file was cut or appended to"
+                    "{length} bytes is not a whole number of pages, with or without a hash; the file was truncated or appended to"
                 ),
             );
             return Ok(());
@@ -121,7 +121,7 @@ fn check_hash(path: &Path, place: &str, report: &mut Report) -> Result<(), Offli
     if sha.finalize()[..] != expected {
         report.error(
             place,
-            "the SHA-256 at the end is not that of the file: it was changed after it was saved",
+            "the trailing SHA-256 does not match: the file was modified after it was saved",
         );
     }
     Ok(())
@@ -133,13 +133,13 @@ fn buckets(tx: &bolt::ReadTx, place: &str, report: &mut Report) -> bolt::Result<
         if !BUCKETS.contains(&name.as_str()) {
             report.note(
                 place,
-                format!("bucket {name:?} is none of etcd's; it is left alone"),
+                format!("bucket {name:?} is not an etcd bucket and was skipped"),
             );
         }
     }
     for needed in ["key", "meta"] {
         if tx.bucket(needed.as_bytes())?.is_none() {
-            report.error(place, format!("there is no bucket {needed:?}"));
+            report.error(place, format!("bucket {needed:?} is missing"));
         }
     }
     let leases = leases(tx, place, report)?;
@@ -195,13 +195,16 @@ fn leases(tx: &bolt::ReadTx, place: &str, report: &mut Report) -> bolt::Result<V
             (Ok(id), Ok(lease)) if lease.id == i64::from_be_bytes(id) => {
                 ids.push(lease.id);
                 if lease.ttl <= 0 {
-                    report.error(at, format!("a lease of {} seconds", lease.ttl));
+                    report.error(at, format!("invalid lease TTL of {} seconds", lease.ttl));
                 }
             }
             (Ok(_), Ok(lease)) => {
-                report.error(at, format!("holds the lease {:016x}", lease.id));
+                report.error(
+                    at,
+                    format!("the key does not match lease ID {:016x}", lease.id),
+                );
             }
-            _ => report.error(at, "no lease"),
+            _ => report.error(at, "not a valid lease"),
         }
         Ok(())
     })?;
@@ -218,14 +221,14 @@ fn alarms(tx: &bolt::ReadTx, place: &str, report: &mut Report) -> bolt::Result<(
             Ok(alarm) => report.note(
                 place,
                 format!(
-                    "the alarm {} of member {:x} is raised",
+                    "alarm {} is active on member {:x}",
                     alarm.alarm().as_str_name(),
                     alarm.member_id
                 ),
             ),
             Err(_) => report.error(
                 format!("{place}, bucket \"alarm\", key {key:02x?}"),
-                "no alarm",
+                "not a valid alarm",
             ),
         }
         Ok(())
@@ -240,7 +243,7 @@ fn users(tx: &bolt::ReadTx, place: &str, report: &mut Report) -> bolt::Result<()
                 Ok(user) if user.name[..] == key[..] => names.push(key),
                 _ => report.error(
                     format!("{place}, bucket \"authUsers\", key {key:02x?}"),
-                    "no user of that name",
+                    "not a valid record for this user",
                 ),
             }
             Ok(())
@@ -252,7 +255,7 @@ fn users(tx: &bolt::ReadTx, place: &str, report: &mut Report) -> bolt::Result<()
                 Ok(role) if role.name[..] == key[..] => {}
                 _ => report.error(
                     format!("{place}, bucket \"authRoles\", key {key:02x?}"),
-                    "no role of that name",
+                    "not a valid record for this role",
                 ),
             }
             Ok(())
@@ -265,7 +268,7 @@ fn users(tx: &bolt::ReadTx, place: &str, report: &mut Report) -> bolt::Result<()
     if enabled && !names.iter().any(|name| &name[..] == b"root") {
         report.error(
             place,
-            "authentication is enabled and there is no user root, so nobody can disable it",
+            "authentication is enabled without a root user, so it cannot be disabled",
         );
     }
     Ok(())
@@ -287,9 +290,12 @@ fn members(tx: &bolt::ReadTx, place: &str, report: &mut Report) -> bolt::Result<
         let member = mvcc::member_from_json(&value.unwrap_or_default());
         match (id, member) {
             (Some(id), Ok(member)) if member.id == id => ids.push(id),
-            (Some(_), Ok(member)) => report.error(at, format!("holds the member {:x}", member.id)),
-            (_, Err(why)) => report.error(at, format!("no member: {why}")),
-            (None, _) => report.error(at, "no ID of a member"),
+            (Some(_), Ok(member)) => report.error(
+                at,
+                format!("the key does not match member ID {:x}", member.id),
+            ),
+            (_, Err(why)) => report.error(at, format!("not a valid member: {why}")),
+            (None, _) => report.error(at, "not a valid member ID"),
         }
         Ok(())
     })?;

@@ -37,7 +37,7 @@ pub fn check(
         let Some((at, tombstone)) = parse(&key) else {
             found.error(
                 &format!("key {key:02x?}"),
-                "no revision: expected 17 bytes, or 18 that end in t",
+                "not a valid revision: expected 17 bytes, or 18 ending in t",
             );
             return Ok(());
         };
@@ -46,7 +46,7 @@ pub fn check(
             found.error(&shown, format!("follows {}_{}", before.0, before.1));
         }
         if at.0 > compacted.max(1) && at.0 != before.0 && at.1 != 0 {
-            found.error(&shown, "a transaction begins in its middle");
+            found.error(&shown, "the start of the transaction is missing");
         }
         if at.0 > compacted.max(1) && before.0 >= compacted.max(1) && at.0 > before.0 + 1 {
             found.error(&shown, format!("revisions after {} are missing", before.0));
@@ -54,18 +54,18 @@ pub fn check(
         before = at;
         newest = at.0;
         let Ok(kv) = KeyValue::decode(value.unwrap_or_default()) else {
-            found.error(&shown, "the value is no key-value pair");
+            found.error(&shown, "the value is not a valid key-value pair");
             return Ok(());
         };
         if kv.key.is_empty() {
-            found.error(&shown, "the pair has no key");
+            found.error(&shown, "the key-value pair has an empty key");
             return Ok(());
         }
         let id = hasher.hash_one(&kv.key[..]);
         let known = last.get(&id).copied();
         if tombstone {
             if known.is_none() && at.0 > compacted {
-                found.error(&shown, "deletes a key that was not there");
+                found.error(&shown, "deletes a key that did not exist");
             }
             last.remove(&id);
             return Ok(());
@@ -95,7 +95,7 @@ pub fn check(
     if lost_leases > 0 {
         report.note(
             place,
-            format!("{lost_leases} revisions name a lease that is gone"),
+            format!("{lost_leases} revisions refer to a lease that no longer exists"),
         );
     }
     let range = match revisions {
@@ -114,11 +114,11 @@ pub fn check(
 /// What is wrong with a put.
 fn pair(kv: &KeyValue, main: i64, compacted: i64, last: Option<Last>) -> Option<String> {
     if kv.mod_revision != main {
-        return Some(format!("says that it changed at {}", kv.mod_revision));
+        return Some(format!("has the wrong mod revision {}", kv.mod_revision));
     }
     if kv.create_revision > main || kv.create_revision < 1 {
         return Some(format!(
-            "says that it was created at {}",
+            "has the invalid create revision {}",
             kv.create_revision
         ));
     }
@@ -138,7 +138,7 @@ fn pair(kv: &KeyValue, main: i64, compacted: i64, last: Option<Last>) -> Option<
         return None;
     }
     Some(format!(
-        "is version {} of a key created at {}, expected {} of {}",
+        "has version {} and create revision {}, expected {} and {}",
         kv.version, kv.create_revision, expected.version, expected.create
     ))
 }

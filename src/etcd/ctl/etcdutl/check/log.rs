@@ -22,14 +22,14 @@ pub fn check(
     if !wal.is_dir() {
         report.error(
             place,
-            "there is no log; when it is elsewhere, name it with --wal-dir",
+            "the WAL directory is missing; use --wal-dir if it is elsewhere",
         );
         return Ok(());
     }
     let audit = match wal::audit(wal) {
         Ok(audit) => audit,
         Err(wal::Error::FileNotFound) => {
-            report.error(place, "there is no segment in it");
+            report.error(place, "contains no WAL segments");
             return Ok(());
         }
         Err(error) => return Err(error.into()),
@@ -46,12 +46,12 @@ pub fn check(
     if audit.torn {
         report.note(
             format!("{place}/{}", last.unwrap_or_default()),
-            "ends in a record that a crash tore; a member cuts it off when it starts",
+            "ends in a record torn by a crash; etcd truncates it on startup",
         );
     }
     if let Some(damage) = &audit.damage {
         let what = match damage.error {
-            wal::Error::FileNotFound => "the segment before it is missing".to_owned(),
+            wal::Error::FileNotFound => "the previous segment is missing".to_owned(),
             ref error => error.to_string(),
         };
         report.error(
@@ -62,7 +62,7 @@ pub fn check(
     let local = match Metadata::decode(audit.metadata.clone()) {
         Ok(metadata) if metadata.node_id != 0 => Some(metadata.node_id),
         _ => {
-            report.error(&place, "it does not say whose log it is");
+            report.error(&place, "the WAL metadata has no member ID");
             None
         }
     };
@@ -91,7 +91,7 @@ fn snapshots(
     for file in &files {
         let name = relative(data_dir, file).display().to_string();
         if name.ends_with(".broken") {
-            report.note(name, "put aside by a member that could not read it");
+            report.note(name, "renamed by etcd because it was unreadable");
             continue;
         }
         if !name.ends_with(".snap") {
@@ -112,7 +112,7 @@ fn snapshots(
                 match known {
                     Some(record) if record.index > newest.index => newest = record.clone(),
                     Some(_) => {}
-                    None => report.note(name, "the log has no record of it"),
+                    None => report.note(name, "not recorded in the WAL"),
                 }
             }
         }
@@ -146,7 +146,7 @@ fn fits(
         report.error(
             place,
             format!(
-                "{commit} entries are committed, but it ends at {}",
+                "the commit index is {commit}, but the log ends at {}",
                 audit.last_index
             ),
         );
@@ -157,14 +157,14 @@ fn fits(
     if index > last {
         report.error(
             place,
-            format!("the database has entry {index}, but the log ends at {last}: it belongs to another log"),
+            format!("the database has applied entry {index}, but the log ends at {last}: they do not belong together"),
         );
     }
     if index < snapshot.index {
         report.error(
             place,
             format!(
-                "the database ends at entry {index}, before the snapshot at {}: what is between them is nowhere",
+                "the database ends at entry {index}, before the snapshot at {}: the entries in between are lost",
                 snapshot.index
             ),
         );
@@ -175,7 +175,7 @@ fn fits(
     {
         report.note(
             place,
-            format!("it is that of member {local:x}, who is no member of the database"),
+            format!("belongs to member {local:x}, which is not in the database's member list"),
         );
     }
 }

@@ -163,7 +163,7 @@ pub fn check(path: &Path, wal_dir: Option<&Path>) -> Result<Report, OfflineError
     let member = path.join("member");
     if !member.is_dir() {
         return Err(OfflineError::Other(format!(
-            "{} is no data directory: it has no directory \"member\"",
+            "{} is not a data directory: it has no \"member\" subdirectory",
             path.display()
         )));
     }
@@ -173,7 +173,7 @@ pub fn check(path: &Path, wal_dir: Option<&Path>) -> Result<Report, OfflineError
         if name.starts_with("member.") {
             report.note(
                 name.to_string(),
-                "left by a restore or a backup that did not finish; it can be removed",
+                "left over from an unfinished restore or backup; safe to remove",
             );
         }
     }
@@ -184,7 +184,7 @@ pub fn check(path: &Path, wal_dir: Option<&Path>) -> Result<Report, OfflineError
         false => {
             report.error(
                 relative(path, &file).display().to_string(),
-                "there is no database",
+                "the database is missing",
             );
             None
         }

@@ -218,8 +218,7 @@ async fn undo(cx: &Cx) -> Outcome {
 fn no_revisions(item: &Item, lacks: &str) -> String {
     match item.res.kind {
         "DaemonSet" | "StatefulSet" => format!(
-            "older revisions of a {} are not part of kubedrill: no ControllerRevisions are kept; \
-             apply the older template",
+            "older revisions of a {} are not available: kubedrill keeps no ControllerRevisions; apply the older template instead",
             item.res.kind
         ),
         _ => format!(
