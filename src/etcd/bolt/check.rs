@@ -1,6 +1,6 @@
-//! Is a commit sound? What bbolt's `Tx.Check` looks for (`tx_check.go`), in
-//! its words, and more: damaged elements, empty keys, inline buckets. Every
-//! page is entered once at most, so a check of any file ends.
+//! Consistency check of a commit. Finds the same problems as bbolt's `Tx.Check` (`tx_check.go`),
+//! with the same messages, and also damaged elements, empty keys and bad inline buckets. Each page
+//! is visited at most once, so the check terminates on any file.
 
 use std::collections::HashSet;
 use std::{fmt, mem};
@@ -14,42 +14,41 @@ use crate::pager::MAX_DEPTH;
 use crate::scan::PageSet;
 use crate::{BUCKET_HEADER_BYTES, Page, ReadTx};
 
-/// One thing that is wrong.
+/// A problem found by the check, and its location.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
-    /// The page on which it was noticed.
+    /// The page where the problem was detected.
     pub page: u64,
     /// What is wrong.
     pub problem: Problem,
-    /// The pages from the tree's root to this one; empty where no walk led
-    /// to it.
+    /// The path of pages from the tree's root to this one; empty if no tree walk reached it.
     pub stack: Vec<u64>,
 }
 
-/// What can be wrong.
+/// The kinds of inconsistency.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Problem {
-    /// The free list names the page twice.
+    /// The page is on the freelist twice.
     AlreadyFreed,
-    /// A tree refers to a page beyond the high water mark, which is given.
+    /// A tree refers to a page beyond the given high water mark.
     OutOfBounds(u64),
-    /// The page is reached by more than one way.
+    /// The page is referenced more than once.
     MultipleReferences,
-    /// A tree uses the page and the free list offers it.
+    /// The page is both in a tree and on the freelist.
     ReachableFreed,
     /// A tree refers to something that is neither branch nor leaf.
     InvalidType(PageKind),
-    /// No tree uses the page and the free list does not name it.
+    /// The page is neither in a tree nor on the freelist.
     UnreachableUnfreed,
-    /// Keys are not where their order puts them; the text is bbolt's.
+    /// Keys are out of order. Holds bbolt's message.
     KeyOrder(String),
-    /// A key has no bytes.
+    /// A key is empty.
     EmptyKey {
-        /// Which element of the page.
+        /// The element's index in the page.
         index: usize,
     },
-    /// The page cannot be read, or holds what the format forbids.
+    /// The page is unreadable or malformed.
     Damaged(String),
 }
 
@@ -92,29 +91,28 @@ impl fmt::Display for Stack<'_> {
     }
 }
 
-/// What [`check_each`] comes by.
+/// An item visited by [`check_each`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Passed<'a> {
-    /// A bucket of the root bucket, by its name; its pairs follow.
+    /// The name of a top-level bucket. Its pairs follow.
     Bucket(&'a [u8]),
-    /// A key, and its value; none where the key names a bucket within the bucket, whose
-    /// own pairs are left out.
+    /// A key and its value. The value is `None` for a nested bucket, whose pairs are skipped.
     Pair(&'a [u8], Option<&'a [u8]>),
 }
 
-/// Checks the commit that a snapshot shows, and the free list that it has on
-/// disk. A commit without one (etcd's) has no page that is unreachable.
+/// Checks a snapshot's commit and its on-disk freelist. Without a freelist (as in etcd's files),
+/// unreachable pages count as free.
 pub fn check(tx: &ReadTx) -> Vec<Finding> {
     check_each(tx, &mut |_| ())
 }
 
-/// Like [`check`], and shows what the buckets hold meanwhile, in order: who needs both
-/// reads the file once. What it shows means nothing where something is found wrong.
+/// Like [`check`], but also passes the buckets' contents to `each` in order, so that the file is
+/// only read once. The contents are unreliable if there are any findings.
 pub fn check_each(tx: &ReadTx, each: &mut dyn FnMut(Passed<'_>)) -> Vec<Finding> {
     check_with(tx, None, each)
 }
 
-/// Like [`check_each`], with the free pages given where somebody has them.
+/// Like [`check_each`], but uses `free` as the freelist if it is given.
 pub(crate) fn check_with(
     tx: &ReadTx,
     free: Option<Vec<u64>>,
@@ -157,13 +155,13 @@ struct Check<'a> {
     stack: Vec<u64>,
     findings: Vec<Finding>,
     each: &'a mut dyn FnMut(Passed<'_>),
-    /// Whether the pairs of this tree are shown.
+    /// Whether this tree's pairs are passed to the callback.
     shown: bool,
-    /// How many pages of overflow the next page may have.
+    /// The expected number of overflow pages of the next page.
     guess: u32,
 }
 
-/// More pages are not read on a guess.
+/// Maximum number of overflow pages to read speculatively.
 const MOST_GUESSED: u32 = 16;
 
 /// A bucket that is the value of a leaf's element.
@@ -175,11 +173,11 @@ struct Nested {
 enum Tree {
     /// The root page's number.
     Page(u64),
-    /// The page itself, which has been checked with the leaf that holds it.
+    /// The inline page, already checked along with its parent leaf.
     Inline(Page),
 }
 
-/// The keys that a subtree may hold: from the first to below the second.
+/// The half-open range of keys that a subtree may hold.
 #[derive(Clone, Default)]
 struct Range {
     least: Option<Bytes>,
@@ -195,7 +193,7 @@ impl Check<'_> {
         });
     }
 
-    /// Notes all free pages; true if they are known completely.
+    /// Records the free pages. Returns true if the set is complete.
     fn free_pages(&mut self, given: Option<Vec<u64>>) -> bool {
         let page = self.tx.meta().freelist;
         let mut complete = true;
@@ -227,7 +225,7 @@ impl Check<'_> {
         complete
     }
 
-    /// The root bucket's tree and all buckets in it.
+    /// Checks the root bucket and all buckets in it.
     fn root(&mut self, root: u64) {
         let mut buckets = Vec::new();
         self.tree(root, Range::default(), &mut buckets);
@@ -237,7 +235,7 @@ impl Check<'_> {
         }
     }
 
-    /// A bucket's tree and all buckets in it.
+    /// Checks a bucket and its nested buckets.
     fn bucket(&mut self, tree: Tree, shown: bool) {
         let mut nested = Vec::new();
         match tree {
@@ -276,7 +274,7 @@ impl Check<'_> {
         last
     }
 
-    /// The page, if it is one that can be looked into and was not before.
+    /// Returns the page if it is readable and hasn't been visited yet.
     fn enter(&mut self, id: u64) -> Option<Page> {
         if id < 2 || id >= self.high {
             self.report(id, Problem::OutOfBounds(self.high));
@@ -298,7 +296,7 @@ impl Check<'_> {
             }
         };
         let header = PageHeader::read(&data)?;
-        // Neighbours are alike. What is large is read in two steps all the same.
+        // Neighbouring pages tend to be the same size. Large ones still take two reads.
         self.guess = header.overflow.min(MOST_GUESSED);
         let mut first_visit = true;
         for part in id..=id + u64::from(header.overflow) {
@@ -351,7 +349,7 @@ impl Check<'_> {
                 least: Some(page.key_bytes(index)),
                 below,
             };
-            // A child that cannot be read leaves the order known so far.
+            // If a child is unreadable, keep comparing with the last key seen.
             running = self
                 .tree(child, child_range, nested)
                 .or_else(|| Some(page.key_bytes(index)));
@@ -445,7 +443,7 @@ impl Check<'_> {
         if key.is_empty() {
             self.report(page.id(), Problem::EmptyKey { index });
         }
-        // Nothing is formatted for the keys that are in their places.
+        // Avoid formatting a message for keys that are in order.
         let rises = before.is_none_or(|before| match index {
             0 => before.as_ref() <= key,
             _ => before.as_ref() < key,

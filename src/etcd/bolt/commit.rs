@@ -1,5 +1,4 @@
-//! Making a transaction durable, in the order that survives a crash at any
-//! point: data pages, sync, meta page, sync.
+//! Commits a transaction in crash-safe order: data pages, sync, meta page, sync.
 
 use bytes::Bytes;
 
@@ -10,14 +9,12 @@ use crate::open_bucket::{OpenBucket, Run};
 use crate::spill::{Ledger, cached};
 use crate::{Error, Result};
 
-/// Neighbouring pages go out in writes of up to this many bytes.
+/// Adjacent pages are coalesced into writes of up to this size.
 const WRITE_BYTES: usize = 1 << 20;
-/// A mapping of more than this many bytes grows in steps of as many (bbolt
-/// `DefaultAllocSize`).
+/// Beyond this size, the file grows in steps of this size (bbolt's `DefaultAllocSize`).
 const GROW_BYTES: u64 = 16 << 20;
 
-/// Commits the changes under `root`, made on `base`. `freed` are pages given
-/// up already.
+/// Commits the changes under `root` on top of `base`. `freed` lists the pages already freed.
 pub(crate) fn commit(
     inner: &Inner,
     writer: &mut Writer,
@@ -59,7 +56,7 @@ pub(crate) fn commit(
     let (meta, new_freelist_page) = match written {
         Ok(done) => done,
         Err(error) => {
-            // Nothing refers to the pages that were taken.
+            // Nothing refers to the allocated pages, so they can be returned.
             for (start, len) in reused {
                 writer.freelist.give_back(start, len);
             }
@@ -78,7 +75,7 @@ pub(crate) fn commit(
     Ok(())
 }
 
-/// Everything before the meta page.
+/// Writes everything except the meta page.
 fn write_data(
     inner: &Inner,
     ledger: &mut Ledger<'_>,
@@ -113,8 +110,8 @@ fn write_data(
     Ok((meta, new_freelist_page))
 }
 
-/// A page given up twice, or given up though it is free, means that two
-/// trees share it: going on would destroy one of them.
+/// Rejects a double free. It means that two trees share a page, and committing would corrupt one of
+/// them.
 fn check_freed(ledger: &mut Ledger<'_>) -> Result<()> {
     ledger.freed.sort_unstable();
     let mut end = 2;
@@ -134,7 +131,7 @@ fn check_freed(ledger: &mut Ledger<'_>) -> Result<()> {
 }
 
 fn write_freelist(ledger: &mut Ledger<'_>) -> (u64, u32) {
-    // Taking these pages can only shorten the list, so that they suffice.
+    // Allocating these pages can only shorten the list, so it will fit.
     let page_size = ledger.pager.page_size;
     let count = ledger.freelist.all_ids(&ledger.freed).len();
     let pages = freelist::encoded_len(count) / page_size + 1;
@@ -145,7 +142,7 @@ fn write_freelist(ledger: &mut Ledger<'_>) -> (u64, u32) {
     (id, (pages - 1) as u32)
 }
 
-/// Writes pages in the order of their numbers and puts them into the cache.
+/// Writes pages in ascending order and caches them.
 fn write_pages(inner: &Inner, pages: &mut [(u64, Bytes)]) -> Result<()> {
     pages.sort_unstable_by_key(|(id, _)| *id);
     let page_size = inner.pager.page_size as u64;
@@ -191,8 +188,7 @@ fn write_meta(inner: &Inner, meta: &Meta) -> Result<(), Error> {
     }
 }
 
-/// How far ahead the file grows: as far as bbolt's would (`db.grow`,
-/// `db.mmapSize`), so that its length is what people know.
+/// Grows the file in the same steps as bbolt (`db.grow`, `db.mmapSize`), so that file sizes match.
 pub(crate) struct Growth {
     /// Bytes that bbolt would have mapped.
     mapped: u64,

@@ -1,6 +1,5 @@
-//! A crash at every step of every commit, with writes lost and torn: after it
-//! the database is what the last acknowledged commit made it, or the one in
-//! flight.
+//! Injects a crash, with lost and torn writes, at every step of every commit. The database must
+//! recover to the last acknowledged commit or the one in flight.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

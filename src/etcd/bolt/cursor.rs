@@ -1,4 +1,4 @@
-//! Walking a tree in key order, over pages and over unwritten nodes.
+//! Iteration over a tree in key order, across both on-disk pages and dirty nodes.
 
 use std::sync::Arc;
 
@@ -10,11 +10,10 @@ use crate::{Page, Result};
 
 /// A key and its value; the value of a nested bucket is `None`.
 ///
-/// Both share the memory of the page they are on: who keeps a few of them
-/// for long should copy them.
+/// Both keep their whole page in memory, so copy them for long-term storage.
 pub type Pair = (Bytes, Option<Bytes>);
 
-/// Where a tree begins.
+/// The root of a tree or subtree.
 #[derive(Clone)]
 pub(crate) enum Start<'tx> {
     Page(u64),
@@ -72,8 +71,7 @@ impl<'tx> View<'tx> {
         }
     }
 
-    /// Index in a leaf of the first key that is not before `key`, and
-    /// whether it is that key.
+    /// Returns the index of the leaf's first key `>= key`, and whether it is an exact match.
     fn lower_bound(&self, key: &[u8]) -> (usize, bool) {
         match self {
             View::Page(page) => page.lower_bound(key),
@@ -120,7 +118,7 @@ impl<'tx> View<'tx> {
     }
 }
 
-/// A tree to read: its start and where its pages come from.
+/// A readable tree: its root and the source of its pages.
 #[derive(Clone)]
 pub(crate) struct Tree<'tx> {
     pub(crate) pager: &'tx Pager,
@@ -154,13 +152,13 @@ impl<'tx> Tree<'tx> {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Place {
-    /// Nowhere yet.
+    /// Not positioned yet.
     Unset,
     /// On the element that the stack leads to.
     At,
     /// Before the first element.
     Front,
-    /// Behind the last element.
+    /// Past the last element.
     Back,
 }
 
@@ -172,11 +170,10 @@ enum Way {
 
 /// Walks the keys of a bucket in order.
 ///
-/// A new cursor is nowhere: [`Cursor::next`] then goes to the first element,
-/// [`Cursor::prev`] to the last. After the end `next` stays there and `prev`
-/// gives the last element; in front of the beginning it is the other way
-/// round. On a damaged tree a walk ends in an error rather than going round:
-/// from leaf to leaf the keys must rise.
+/// A new cursor is unpositioned: [`Cursor::next`] moves to the first element and [`Cursor::prev`]
+/// to the last. Past the end, `next` stays put and `prev` returns the last element; the reverse
+/// holds before the start. Keys must increase from leaf to leaf, so a cycle in a damaged tree
+/// causes an error instead of an endless loop.
 pub struct Cursor<'tx> {
     tree: Tree<'tx>,
     stack: Vec<(View<'tx>, usize)>,
@@ -192,18 +189,17 @@ impl<'tx> Cursor<'tx> {
         }
     }
 
-    /// Goes to the first element and returns it; `None` if there is none.
+    /// Moves to the first element and returns it; `None` if there is none.
     pub fn first(&mut self) -> Result<Option<Pair>> {
         self.edge(Way::Forth)
     }
 
-    /// Goes to the last element and returns it; `None` if there is none.
+    /// Moves to the last element and returns it; `None` if there is none.
     pub fn last(&mut self) -> Result<Option<Pair>> {
         self.edge(Way::Back)
     }
 
-    /// Goes to the first element whose key is `key` or comes after it, or
-    /// behind the last element (`None`).
+    /// Moves to the first element whose key is `>= key` and returns it; `None` if there is none.
     pub fn seek(&mut self, key: &[u8]) -> Result<Option<Pair>> {
         self.stack.clear();
         self.place = Place::Unset;
@@ -228,14 +224,14 @@ impl<'tx> Cursor<'tx> {
         }
     }
 
-    /// Goes to the next element and returns it; `None` behind the last.
+    /// Moves to the next element and returns it; `None` at the end.
     #[allow(clippy::should_implement_trait)]
     pub fn next(&mut self) -> Result<Option<Pair>> {
         match self.place {
             Place::Unset | Place::Front => self.first(),
             Place::Back => Ok(None),
             Place::At => {
-                // The common step stays on one leaf.
+                // Fast path: stay on the same leaf.
                 if let Some((view, index)) = self.stack.last_mut()
                     && *index + 1 < view.len()
                 {
@@ -247,7 +243,7 @@ impl<'tx> Cursor<'tx> {
         }
     }
 
-    /// Goes to the element before and returns it; `None` in front of the first.
+    /// Moves to the previous element and returns it; `None` at the start.
     pub fn prev(&mut self) -> Result<Option<Pair>> {
         match self.place {
             Place::Unset | Place::Back => self.last(),
@@ -332,7 +328,7 @@ impl<'tx> Cursor<'tx> {
             *index = moved;
             let child = view.child(moved);
             pages += self.descend(&child, way)?;
-            // Empty leaves are stepped over, but not more than there are pages.
+            // Skip empty leaves, bounded by the page count in case of a cycle.
             if pages > self.tree.high + MAX_DEPTH as u64 {
                 self.place = Place::Unset;
                 return Err(too_deep(self.tree.pager, 0));

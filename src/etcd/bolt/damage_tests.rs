@@ -1,5 +1,4 @@
-//! Damaged files: whatever the bytes are, nothing panics, nothing runs for
-//! ever, and errors name the page.
+//! Damaged files must never cause a panic or a hang, and errors must identify the page.
 
 use std::sync::{Arc, LazyLock};
 

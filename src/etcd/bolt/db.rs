@@ -31,24 +31,24 @@ pub(crate) struct Inner {
     /// Empty while a write transaction is open.
     slot: Mutex<Option<Box<Writer>>>,
     slot_filled: Condvar,
-    /// Free pages after the last write transaction; `u64::MAX` before
-    /// anybody counted them in a database opened read-only.
+    /// Number of free pages after the last write transaction. In a read-only database, `u64::MAX`
+    /// until they are first counted.
     free_pages: AtomicU64,
 }
 
 struct State {
     meta: Meta,
-    /// Open snapshots: how many of which commit.
+    /// Number of open snapshots per transaction ID.
     readers: BTreeMap<u64, usize>,
-    /// How often the last snapshot of a commit ended.
+    /// Incremented whenever the last snapshot of a commit is closed.
     ended: u64,
     closed: bool,
 }
 
-/// What only the one write transaction touches.
+/// State owned by the write transaction.
 pub(crate) struct Writer {
     pub(crate) freelist: Freelist,
-    /// The free list's page on disk and its overflow.
+    /// The on-disk freelist's page and overflow count.
     pub(crate) freelist_page: Option<(u64, u32)>,
     pub(crate) growth: Growth,
     pub(crate) poisoned: bool,
@@ -57,9 +57,8 @@ pub(crate) struct Writer {
 const NOT_COUNTED: u64 = u64::MAX;
 
 impl Db {
-    /// Opens the file, and creates it unless `read_only`. A file that lists
-    /// no free pages (etcd's) is walked to find them, at about the speed at
-    /// which it can be read.
+    /// Opens the file, creating it unless `read_only` is set. A file without a freelist (such as
+    /// etcd's) is scanned for free pages, which takes about as long as reading it.
     pub fn open(path: &Path, options: Options) -> Result<Db> {
         let disk = Arc::new(FileDisk::open(path, &options)?);
         Self::open_named(disk, path.to_owned(), options)
@@ -110,15 +109,13 @@ impl Db {
             free_pages: AtomicU64::new(free_pages),
         }));
         if options.freelist_sync && !lists_free {
-            // As bbolt does, so that programs that know no files without a
-            // free list can open this one.
+            // Write a freelist, as bbolt does, for readers that require one.
             db.begin_write()?.commit()?;
         }
         Ok(db)
     }
 
-    /// A snapshot of the last commit. Never waits for a write transaction or
-    /// its disk.
+    /// Returns a snapshot of the last commit. Never blocks on the writer or its IO.
     pub fn begin_read(&self) -> Result<ReadTx> {
         let mut state = self.0.state.lock();
         if state.closed {
@@ -130,7 +127,7 @@ impl Db {
         Ok(ReadTx::new(self.0.clone(), meta))
     }
 
-    /// The one write transaction; waits while there is another.
+    /// Starts a write transaction, blocking while another one is open.
     pub fn begin_write(&self) -> Result<WriteTx> {
         let inner = &self.0;
         if inner.read_only {
@@ -166,9 +163,9 @@ impl Db {
         self.0.state.lock().meta.high_water * self.0.pager.page_size as u64
     }
 
-    /// Bytes in free pages after the last write transaction, without those
-    /// that open snapshots hold back. In a database opened read-only they are
-    /// counted at the first call, and are 0 if damage forbids counting.
+    /// Total size of the free pages after the last write transaction, excluding pages pinned by
+    /// open snapshots. A read-only database counts them on the first call, and returns 0 if it is
+    /// too damaged to count.
     pub fn free_bytes(&self) -> u64 {
         let inner = &self.0;
         let mut pages = inner.free_pages.load(Ordering::Acquire);
@@ -181,23 +178,23 @@ impl Db {
         pages * inner.pager.page_size as u64
     }
 
-    /// `size_bytes` without `free_bytes` (etcd's `dbSizeInUse`).
+    /// `size_bytes` minus `free_bytes` (etcd's `dbSizeInUse`).
     pub fn in_use_bytes(&self) -> u64 {
         let free = self.free_bytes();
         self.size_bytes().saturating_sub(free)
     }
 
-    /// The path it was opened by; empty on an injected disk.
+    /// The file's path; empty for an injected disk.
     pub fn path(&self) -> &Path {
         &self.0.path
     }
 
-    /// Bytes of a page.
+    /// The page size in bytes.
     pub fn page_size(&self) -> usize {
         self.0.pager.page_size
     }
 
-    /// True if it takes no writes.
+    /// Whether the database was opened read-only.
     pub fn is_read_only(&self) -> bool {
         self.0.read_only
     }
@@ -213,9 +210,8 @@ impl Db {
         self.0.pager.sync()
     }
 
-    /// Waits for the write transaction to end, refuses new transactions and
-    /// gives the file lock back. Open snapshots stay readable as long as
-    /// nobody else writes the file. Closing twice is no error.
+    /// Waits for the write transaction to end, rejects new transactions and releases the file lock.
+    /// Open snapshots stay readable as long as nothing else writes the file. Idempotent.
     pub fn close(&self) -> Result<()> {
         let inner = &self.0;
         let writer = (!inner.read_only).then(|| inner.take_writer());
@@ -233,16 +229,15 @@ impl Db {
             .map_err(|e| inner.pager.io("unlock", e))
     }
 
-    /// Checks the newest commit like [`crate::check`], and that the free
-    /// pages in memory are exactly those that no tree reaches. Waits for the
-    /// write transaction and holds new ones up.
+    /// Checks the latest commit like [`crate::check`], and verifies that the in-memory freelist
+    /// holds exactly the unreachable pages. Waits for the writer and blocks new ones.
     pub fn check(&self) -> Result<Vec<Finding>> {
         let tx = self.begin_read()?;
         if self.0.read_only {
             return Ok(crate::check(&tx));
         }
         let writer = self.0.take_writer();
-        // A commit may have ended in between; the list belongs to the newest.
+        // Another commit may have finished meanwhile; the freelist belongs to the latest.
         let findings = self
             .begin_read()
             .map(|newest| check_with(&newest, Some(writer.freelist.all_ids(&[])), &mut |_| ()));

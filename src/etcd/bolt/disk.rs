@@ -1,5 +1,4 @@
-//! Where the bytes of a database are: a locked file, or whatever a test puts
-//! in its place.
+//! A database's backing storage: a locked file, or a test double.
 
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io;
@@ -10,8 +9,7 @@ use std::time::Duration;
 
 use crate::{Error, Options, Result};
 
-/// Where the bytes are. Reads and writes are positioned and complete, and
-/// may be called from many threads at once.
+/// Backing storage. Reads and writes are positioned, never partial, and may be concurrent.
 pub trait Disk: Send + Sync {
     /// Fills `buf` from byte `offset`; an end of file before that is an error.
     fn read_at(&self, buf: &mut [u8], offset: u64) -> io::Result<()>;
@@ -21,9 +19,9 @@ pub trait Disk: Send + Sync {
     fn sync_data(&self) -> io::Result<()>;
     /// Length in bytes.
     fn len(&self) -> io::Result<u64>;
-    /// Grows (with zeros) or cuts to `len` bytes.
+    /// Truncates or zero-extends to `len` bytes.
     fn set_len(&self, len: u64) -> io::Result<()>;
-    /// What messages call it.
+    /// The name used in error messages.
     fn name(&self) -> String {
         "(database)".to_owned()
     }
@@ -31,7 +29,7 @@ pub trait Disk: Send + Sync {
     fn is_empty(&self) -> io::Result<bool> {
         Ok(self.len()? == 0)
     }
-    /// Gives the file lock back, when the database is closed.
+    /// Releases the file lock when the database is closed.
     fn unlock(&self) -> io::Result<()> {
         Ok(())
     }
@@ -43,11 +41,11 @@ pub(crate) struct FileDisk {
     file: File,
 }
 
-/// bbolt tries again this long after it found the file locked.
+/// bbolt's interval between attempts to lock the file.
 const LOCK_RETRY: Duration = Duration::from_millis(50);
 
 impl FileDisk {
-    /// A file that is open already, without a lock.
+    /// Wraps an open file without locking it.
     pub(crate) fn unlocked(file: File) -> FileDisk {
         FileDisk { file }
     }
@@ -67,7 +65,7 @@ impl FileDisk {
             .mode(0o600)
             .open(path)
             .map_err(|source| io_error("open", source))?;
-        // Attempts are counted instead of asking a clock.
+        // Count attempts, because this crate doesn't read the clock.
         let mut attempts_left = options
             .lock_timeout
             .map(|timeout| timeout.as_millis() / LOCK_RETRY.as_millis());

@@ -1,17 +1,17 @@
-//! What can go wrong with a bolt file, and which page of which file it was.
+//! Errors, with the file and page where they occurred.
 
 use std::io;
 use std::sync::Arc;
 
-/// The result of everything in this crate.
+/// This crate's result type.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
-/// An error of the bolt engine. Its text says what happened, where and what
-/// was expected; [`Error::reference_text`] gives the words bbolt uses.
+/// A storage engine error. The message says what happened, where, and what was expected;
+/// [`Error::reference_text`] returns bbolt's wording.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// The operating system refused a read, a write, a sync or an open.
+    /// Opening, reading, writing or syncing failed.
     #[error("{file}: could not {action}: {source}")]
     Io {
         /// The file.
@@ -21,14 +21,14 @@ pub enum Error {
         /// Why it failed.
         source: io::Error,
     },
-    /// A page does not hold what the format demands.
+    /// A page is malformed.
     #[error("{file}: page {page} is damaged: expected {expected}, found {found}")]
     Corrupt {
         /// The file.
         file: Arc<str>,
-        /// The page on which the damage was noticed.
+        /// The page where the damage was detected.
         page: u64,
-        /// What the format demands.
+        /// What the format requires.
         expected: String,
         /// What is there instead.
         found: String,
@@ -41,12 +41,12 @@ pub enum Error {
         /// What is wrong with each meta page.
         detail: String,
     },
-    /// The file is of another format version (bbolt: `version mismatch`).
+    /// The file has an unsupported format version (bbolt: `version mismatch`).
     #[error("{file}: version mismatch: expected format version 2, found {found}")]
     VersionMismatch {
         /// The file.
         file: Arc<str>,
-        /// The version that the meta page names.
+        /// The version in the meta page.
         found: u32,
     },
     /// Both meta pages fail their checksum (bbolt: `checksum error`).
@@ -54,7 +54,7 @@ pub enum Error {
     Checksum {
         /// The file.
         file: Arc<str>,
-        /// The stored and the computed sums.
+        /// The stored and computed checksums.
         detail: String,
     },
     /// Another process holds the lock on the file (bbolt: `timeout`).
@@ -63,7 +63,7 @@ pub enum Error {
         /// The file.
         file: Arc<str>,
     },
-    /// A write was asked of a database opened read-only.
+    /// A write was attempted on a read-only database.
     #[error("{file}: database is in read-only mode")]
     ReadOnly {
         /// The file.
@@ -75,8 +75,7 @@ pub enum Error {
         /// The file.
         file: Arc<str>,
     },
-    /// An earlier commit failed at a point after which nobody can know what
-    /// the disk holds; the file has to be opened again.
+    /// An earlier commit failed and left the disk in an unknown state. The file must be reopened.
     #[error(
         "{file}: writes are disabled because an earlier commit could not be synced; reopen the database"
     )]
@@ -84,22 +83,22 @@ pub enum Error {
         /// The file.
         file: Arc<str>,
     },
-    /// No bucket of that name.
+    /// The bucket doesn't exist.
     #[error("bucket not found: {name}")]
     BucketNotFound {
         /// The bucket's name, printable.
         name: String,
     },
-    /// The bucket is there already.
+    /// The bucket already exists.
     #[error("bucket already exists: {name}")]
     BucketExists {
         /// The bucket's name, printable.
         name: String,
     },
-    /// A bucket needs a name of at least one byte.
+    /// The bucket name is empty.
     #[error("bucket name required")]
     BucketNameRequired,
-    /// A key needs at least one byte.
+    /// The key is empty.
     #[error("key required")]
     KeyRequired,
     /// The key is longer than [`crate::MAX_KEY_BYTES`].
@@ -122,18 +121,17 @@ pub enum Error {
         /// What it is: `is a bucket` or `is not a bucket`.
         found: &'static str,
     },
-    /// An option or argument makes no sense.
+    /// An option or argument is invalid.
     #[error("{what}")]
     Argument {
-        /// What is wrong and what would be right.
+        /// The error message.
         what: String,
     },
 }
 
 impl Error {
-    /// The text of the error that bbolt 1.3 returns in the same situation
-    /// (bbolt `errors.go`), for programs whose output must equal the
-    /// reference's. `None` where bbolt panics or passes a system error on.
+    /// bbolt 1.3's message for the same error (`errors.go`), for programs that must match etcd's
+    /// output. `None` if bbolt would panic or return a system error.
     pub fn reference_text(&self) -> Option<&'static str> {
         Some(match self {
             Error::Invalid { .. } => "invalid database",
@@ -153,7 +151,7 @@ impl Error {
         })
     }
 
-    /// The page on which damage was noticed, if that is what happened.
+    /// The damaged page, if this is a corruption error.
     pub fn page(&self) -> Option<u64> {
         match self {
             Error::Corrupt { page, .. } => Some(*page),
@@ -162,7 +160,7 @@ impl Error {
     }
 }
 
-/// Bytes of a key as people can read them: text as it is, anything else in hex.
+/// Formats a key for display: text unchanged, anything else in hex.
 pub(crate) fn printable(bytes: &[u8]) -> String {
     match std::str::from_utf8(bytes) {
         Ok(text) if !text.chars().any(char::is_control) => text.to_owned(),

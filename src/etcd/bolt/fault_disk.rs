@@ -1,4 +1,4 @@
-//! A disk in memory that forgets, tears and refuses, for tests.
+//! An in-memory disk for tests, with lost, torn and failed writes.
 
 use std::io;
 use std::sync::Arc;
@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 
 use crate::Disk;
 
-/// Disks write sectors of so many bytes as a whole, or not at all.
+/// The unit of atomic writes, in bytes.
 const SECTOR: usize = 512;
 
 #[derive(Clone)]
@@ -20,23 +20,23 @@ enum Op {
 struct State {
     /// What reads see.
     seen: Vec<u8>,
-    /// What survives a crash for certain.
+    /// Data guaranteed to survive a crash.
     durable: Vec<u8>,
-    /// What may or may not survive, in part or whole, in any order.
+    /// Unsynced operations. Any part of them may survive a crash, in any order.
     pending: Vec<Op>,
     /// Steps (writes, length changes, syncs) until every step fails.
     steps_left: Option<usize>,
-    /// This many next steps of the kind fail; later ones work again.
+    /// Number of upcoming writes that fail. Later ones succeed again.
     failing_writes: usize,
     failing_syncs: usize,
     steps: usize,
 }
 
-/// The disk; clones are the same one.
+/// A fault-injecting disk. Clones share the same state.
 #[derive(Clone, Default)]
 pub(crate) struct FaultDisk(Arc<Mutex<State>>);
 
-/// A small generator of numbers, so that a seed tells all.
+/// A small seeded random number generator, for reproducible runs.
 pub(crate) struct Dice(pub(crate) u64);
 
 impl Dice {
@@ -67,7 +67,7 @@ impl FaultDisk {
         disk
     }
 
-    /// Everything fails after so many more steps.
+    /// Makes every operation fail after `steps` more steps.
     pub(crate) fn crash_after(&self, steps: usize) {
         self.0.lock().steps_left = Some(steps);
     }
@@ -141,7 +141,7 @@ impl Disk for FaultDisk {
         state.step()?;
         if state.failing_writes > 0 {
             state.failing_writes -= 1;
-            // A full disk takes a part.
+            // A full disk causes a partial write.
             let half = data[..data.len() / 2].to_vec();
             apply(&mut state.seen, offset as usize, &half);
             state.pending.push(Op::Write(offset, half));

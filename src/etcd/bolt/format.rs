@@ -1,5 +1,5 @@
-//! Numbers and small records of the format, as bbolt 1.3 lays them out in
-//! memory on little-endian machines (`page.go`, `db.go`, `bucket.go`).
+//! Constants and headers of the file format, as bbolt 1.3 lays them out in memory on little-endian
+//! machines (`page.go`, `db.go`, `bucket.go`).
 
 use bytes::Bytes;
 
@@ -7,15 +7,15 @@ use bytes::Bytes;
 pub const MAGIC: u32 = 0xED0C_DAED;
 /// Format version (bbolt `db.go`).
 pub const VERSION: u32 = 2;
-/// The free list's page when no free list is written.
+/// The freelist page number that means "no freelist on disk".
 pub const NO_FREELIST: u64 = u64::MAX;
-/// Bytes of a page header: id u64, flags u16, count u16, overflow u32.
+/// Size of a page header: id u64, flags u16, count u16, overflow u32.
 pub const HEADER_BYTES: usize = 16;
-/// Bytes of one element's record, in leaves and in branches alike.
+/// Size of an element header, in both leaves and branches.
 pub const ELEMENT_BYTES: usize = 16;
-/// Bytes of a bucket's header: root page u64, sequence u64.
+/// Size of a bucket's header: root page u64, sequence u64.
 pub const BUCKET_HEADER_BYTES: usize = 16;
-/// Bytes of a meta record, which follows the page header.
+/// Size of a meta record, which follows the page header.
 pub const META_BYTES: usize = 64;
 /// Leaf element flag: the value is a bucket.
 pub const BUCKET_FLAG: u32 = 1;
@@ -49,30 +49,30 @@ pub(crate) fn put_u64(data: &mut [u8], at: usize, value: u64) {
     data[at..at + 8].copy_from_slice(&value.to_le_bytes());
 }
 
-/// FNV-1a, 64 bits, which sums the meta record.
+/// 64-bit FNV-1a, the meta record's checksum.
 pub(crate) fn fnv1a(data: &[u8]) -> u64 {
     data.iter().fold(0xcbf2_9ce4_8422_2325, |sum, byte| {
         (sum ^ u64::from(*byte)).wrapping_mul(0x0000_0100_0000_01b3)
     })
 }
 
-/// What a page says it is.
+/// A page's type, according to its header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PageKind {
     /// Inner page of a tree.
     Branch,
-    /// Outer page of a tree.
+    /// Leaf page of a tree.
     Leaf,
     /// Page 0 or 1.
     Meta,
     /// A list of free pages.
     Freelist,
-    /// Flags that mean nothing.
+    /// Unrecognised flags.
     Unknown(u16),
 }
 
 impl PageKind {
-    /// The kind that exactly these flags mean.
+    /// Decodes page flags, which must match a type exactly.
     pub fn of(flags: u16) -> PageKind {
         match flags {
             FLAG_BRANCH => PageKind::Branch,
@@ -85,7 +85,7 @@ impl PageKind {
 }
 
 impl std::fmt::Display for PageKind {
-    /// The words of bbolt's `page.typ`.
+    /// Uses the same names as bbolt's `page.typ`.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             PageKind::Branch => f.write_str("branch"),
@@ -102,11 +102,11 @@ impl std::fmt::Display for PageKind {
 pub struct PageHeader {
     /// The page's own number.
     pub id: u64,
-    /// What it is, as flags.
+    /// The page type flags.
     pub flags: u16,
-    /// How many elements it holds.
+    /// Number of elements.
     pub count: u16,
-    /// How many pages after this one belong to it.
+    /// Number of overflow pages that follow.
     pub overflow: u32,
 }
 
@@ -124,7 +124,7 @@ impl PageHeader {
         })
     }
 
-    /// Writes the header to the first 16 bytes, which must be there.
+    /// Writes the header to `data`, which must be at least 16 bytes long.
     pub fn write(&self, data: &mut [u8]) {
         put_u64(data, 0, self.id);
         put_u16(data, 8, self.flags);
@@ -132,18 +132,18 @@ impl PageHeader {
         put_u32(data, 12, self.overflow);
     }
 
-    /// What the page is.
+    /// The page's type.
     pub fn kind(&self) -> PageKind {
         PageKind::of(self.flags)
     }
 }
 
-/// A bucket as a value of its parent: where its tree begins and its counter.
+/// A bucket's header, stored as a value in its parent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct BucketHeader {
     /// Page of the tree's root; 0 when the only page follows inline.
     pub root: u64,
-    /// The counter that `next_sequence` raises.
+    /// The counter that `next_sequence` increments.
     pub sequence: u64,
 }
 
@@ -170,37 +170,37 @@ impl BucketHeader {
     }
 }
 
-/// A commit: where everything begins.
+/// The meta record, which describes a commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Meta {
-    /// Bytes of a page.
+    /// The page size in bytes.
     pub page_size: u32,
     /// Always 0 so far.
     pub flags: u32,
-    /// The bucket of buckets.
+    /// The root bucket.
     pub root: BucketHeader,
-    /// Page of the free list, or [`NO_FREELIST`].
+    /// Page of the freelist, or [`NO_FREELIST`].
     pub freelist: u64,
     /// One more than the highest page in use (bbolt calls it `pgid`).
     pub high_water: u64,
-    /// Number of the commit.
+    /// The commit's transaction ID.
     pub txid: u64,
 }
 
 /// Why a meta page cannot be used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MetaFault {
-    /// Fewer bytes than a meta record has.
+    /// Too short for a meta record.
     Short,
-    /// The magic number is another (bbolt: `invalid database`).
+    /// The magic number is wrong (bbolt: `invalid database`).
     Magic(u32),
-    /// The format version is another (bbolt: `version mismatch`).
+    /// The format version is unsupported (bbolt: `version mismatch`).
     Version(u32),
     /// The checksum does not match (bbolt: `checksum error`).
     Checksum {
-        /// The sum on the page.
+        /// The checksum stored in the page.
         stored: u64,
-        /// The sum of the record.
+        /// The checksum computed from the record.
         computed: u64,
     },
 }

@@ -1,28 +1,27 @@
-//! Which pages are free, and which become free once no snapshot shows them.
+//! The freelist: free pages, and pending pages that open snapshots still pin.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use crate::format::{FLAG_FREELIST, HEADER_BYTES, PageHeader, put_u64, u64_at};
 use crate::page::Damage;
 
-/// Pages that a commit gave up, waiting for snapshots older than it.
+/// Pages freed by one commit, pending until all older snapshots are closed.
 #[derive(Default)]
 struct Group {
     pages: Vec<Pending>,
-    /// The count of ended snapshots when this group was last looked at; while
-    /// it has not changed nothing in the group can have become free.
+    /// The closed-snapshot counter when this group was last checked. Nothing in the group can be
+    /// released until it changes.
     looked_at: Option<u64>,
 }
 
 struct Pending {
     start: u64,
     len: u64,
-    /// The commit that took the page; 0 if that was before anybody cared.
+    /// The commit that allocated the page; 0 if it wasn't tracked.
     taken_by: u64,
 }
 
-/// Free and pending pages. Taking and giving back cost the logarithm of the
-/// number of free runs.
+/// Free and pending pages. Allocating and freeing are logarithmic in the number of free runs.
 #[derive(Default)]
 pub(crate) struct Freelist {
     runs: BTreeMap<u64, u64>,
@@ -30,8 +29,8 @@ pub(crate) struct Freelist {
     free_pages: u64,
     pending: BTreeMap<u64, Group>,
     pending_ids: HashSet<u64>,
-    /// Which commit took a page, kept only while a snapshot older than that
-    /// commit is open: such pages, freed again, need not wait for it.
+    /// The commit that allocated each page, tracked only while an older snapshot is open. That
+    /// snapshot can't see these pages, so it doesn't pin them.
     taken: HashMap<u64, u64>,
     oldest_reader: Option<u64>,
 }
@@ -57,12 +56,12 @@ impl Freelist {
         list
     }
 
-    /// Pages that can be taken now.
+    /// Number of pages available for allocation.
     pub(crate) fn free_pages(&self) -> u64 {
         self.free_pages
     }
 
-    /// True if the page is free or waits to be.
+    /// Whether the page is free or pending.
     pub(crate) fn holds(&self, id: u64) -> bool {
         if self.pending_ids.contains(&id) {
             return true;
@@ -73,7 +72,7 @@ impl Freelist {
         }
     }
 
-    /// Takes the first page of a run of `count` pages, the tightest fit.
+    /// Allocates `count` contiguous pages by best fit and returns the first.
     pub(crate) fn take(&mut self, count: u64) -> Option<u64> {
         let (len, start) = *self.by_len.range((count, 0)..).next()?;
         self.by_len.remove(&(len, start));
@@ -86,7 +85,7 @@ impl Freelist {
         Some(start)
     }
 
-    /// Makes a run free at once. It must not be free already.
+    /// Frees a run immediately. It must not already be free.
     pub(crate) fn give_back(&mut self, start: u64, len: u64) {
         let (mut start, mut len) = (start, len);
         self.free_pages += len;
@@ -106,7 +105,7 @@ impl Freelist {
         self.by_len.insert((len, start));
     }
 
-    /// Records what commit `txid` gave up and what it took.
+    /// Records the pages that commit `txid` freed and allocated.
     pub(crate) fn commit(&mut self, txid: u64, freed: &[(u64, u64)], taken: &[(u64, u64)]) {
         let mut group = Group::default();
         for &(start, len) in freed {
@@ -127,8 +126,8 @@ impl Freelist {
         }
     }
 
-    /// Frees what no open snapshot shows. `readers` are the commits that
-    /// open snapshots show, ascending; `ended` counts snapshots that ended.
+    /// Frees pending pages that no open snapshot can see. `readers` holds the open snapshots'
+    /// transaction IDs in ascending order; `ended` is the closed-snapshot counter.
     pub(crate) fn release(&mut self, readers: &[u64], ended: u64) {
         let oldest = readers.first().copied();
         if oldest != self.oldest_reader {
@@ -162,8 +161,8 @@ impl Freelist {
         }
     }
 
-    /// All free and pending pages and `more`, ascending: what is written to
-    /// disk, because after a crash nothing is pending any more.
+    /// Returns the free and pending pages plus `more`, sorted. This is the list written to disk,
+    /// since nothing is pending after a restart.
     pub(crate) fn all_ids(&self, more: &[(u64, u64)]) -> Vec<u64> {
         let mut ids: Vec<u64> = self
             .runs
@@ -177,13 +176,13 @@ impl Freelist {
     }
 }
 
-/// Bytes that a list of `count` ids takes with its page header. From 65535
-/// on the count itself is stored as the first entry.
+/// Encoded size of a list of `count` IDs, including the page header. A count of 65535 or more is
+/// stored as the first entry.
 pub(crate) fn encoded_len(count: usize) -> usize {
     HEADER_BYTES + 8 * (count + usize::from(count >= 0xFFFF))
 }
 
-/// Writes the list as page `id` of `pages` pages.
+/// Encodes the list as page `id`, spanning `pages` pages.
 pub(crate) fn encode(ids: &[u64], id: u64, pages: usize, page_size: usize) -> Vec<u8> {
     let mut data = vec![0; pages * page_size];
     let long = ids.len() >= 0xFFFF;
@@ -206,7 +205,7 @@ pub(crate) fn encode(ids: &[u64], id: u64, pages: usize, page_size: usize) -> Ve
     data
 }
 
-/// Reads the list from all bytes of its page, in the order that is stored.
+/// Decodes a freelist page and its overflow, preserving the stored order.
 pub(crate) fn decode(id: u64, data: &[u8]) -> Result<Vec<u64>, Damage> {
     let damage = |expected: String, found: String| Damage { expected, found };
     let header = PageHeader::read(data).ok_or_else(|| {

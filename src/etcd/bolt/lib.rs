@@ -1,14 +1,13 @@
 //! The bbolt file format: pages, B+tree, transactions, check and surgery.
 //!
-//! A [`Db`] is a file of equally large pages (`page.go`, `db.go` of bbolt
-//! 1.3). Two meta pages name the root of a tree of buckets; each bucket is a
-//! tree of its own. A commit writes changed pages to free places, then the
-//! older of the two meta pages, so that at every moment one of them names a
-//! complete state. [`ReadTx`] is a snapshot of a commit, [`WriteTx`] the one
-//! transaction that writes.
+//! A [`Db`] is a file of fixed-size pages (bbolt 1.3's `page.go` and `db.go`). Two meta pages point
+//! to a tree of buckets, and each bucket is itself a tree. Commits are copy-on-write: they write
+//! changed pages to free space and then overwrite the older meta page, so one meta page always
+//! describes a complete state. [`ReadTx`] is a snapshot of a commit, and [`WriteTx`] is the single
+//! write transaction.
 //!
-//! Files are read and written with positioned IO through a bounded cache of
-//! pages; nothing is mapped. The crate knows nothing of what the buckets mean.
+//! Files are accessed with positioned IO through a bounded page cache, without `mmap`. This crate
+//! doesn't interpret the buckets' contents.
 //!
 //! ```
 //! # fn main() -> bolt::Result<()> {

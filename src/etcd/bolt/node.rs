@@ -1,4 +1,4 @@
-//! A page of a tree in the hands of the write transaction.
+//! Nodes: mutable in-memory copies of tree pages, owned by the write transaction.
 
 use bytes::Bytes;
 
@@ -8,9 +8,8 @@ use crate::format::{
 use crate::pager::{MAX_DEPTH, Pager};
 use crate::{Error, Page, Result, error};
 
-/// A node with more elements than this splits in memory when it takes one in
-/// its middle, so that a large batch in random order does not move ever
-/// longer arrays. Elements that arrive in order need no such help.
+/// Inserting into the middle of a node with more elements than this splits it in memory, so that
+/// large unordered batches don't shift ever longer arrays. Appends don't need this.
 const CROWDED: usize = 1024;
 
 /// Where a branch points: a page of an earlier commit, or a node.
@@ -41,10 +40,10 @@ pub(crate) enum Items {
     Leaf(Vec<LeafItem>),
 }
 
-/// A page of a tree, changeable.
+/// A mutable tree page.
 pub(crate) struct Node {
     pub(crate) items: Items,
-    /// Bytes of the page that the items would fill, header included.
+    /// Encoded size in bytes, including the page header.
     pub(crate) size: usize,
     /// The page (and its overflow) that this node replaces.
     pub(crate) page: Option<(u64, u32)>,
@@ -52,7 +51,7 @@ pub(crate) struct Node {
     pub(crate) shrunk: bool,
 }
 
-/// What a crowded node left to a new right neighbour.
+/// The new right sibling and its first key, if a node was split.
 pub(crate) type Sibling = Option<(Bytes, Box<Node>)>;
 
 impl BranchItem {
@@ -91,7 +90,7 @@ impl Node {
             };
     }
 
-    /// Takes over a page; an inline page (number 0) replaces no page.
+    /// Builds a node from a page. An inline page (number 0) has no disk page to replace.
     pub(crate) fn from_page(page: &Page) -> Node {
         let items = if page.is_leaf() {
             Items::Leaf(
@@ -125,13 +124,12 @@ impl Node {
         }
     }
 
-    /// The page that damage near this node is reported for.
+    /// The page to report in corruption errors about this node.
     pub(crate) fn page_id(&self) -> u64 {
         self.page.map_or(0, |(id, _)| id)
     }
 
-    /// Sets a key. The element that is there must be of the same kind
-    /// (bucket or not).
+    /// Sets a key. An existing element must be of the same kind (bucket or not).
     pub(crate) fn put(
         &mut self,
         pager: &Pager,
@@ -176,7 +174,7 @@ impl Node {
         Ok(self.relieve())
     }
 
-    /// Gives the upper half to a new neighbour if there are too many items.
+    /// Splits off the upper half if the node has too many items.
     fn relieve(&mut self) -> Sibling {
         if self.len() <= CROWDED {
             return None;
@@ -284,7 +282,7 @@ pub(crate) fn too_deep(pager: &Pager, page: u64) -> Error {
     )
 }
 
-/// Writes elements as page `id` of `pages` pages.
+/// Encodes elements into a page and its overflow.
 pub(crate) struct Encoder {
     data: Vec<u8>,
     record: usize,

@@ -1,4 +1,4 @@
-//! A bucket in the hands of the write transaction.
+//! A bucket opened by the write transaction.
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
@@ -13,10 +13,10 @@ use crate::read::{Bucket, not_found};
 use crate::spill::{Ledger, inline_page, rebalance, spill_tree};
 use crate::{Error, Page, Result, error};
 
-/// How full a page is left when it splits, unless somebody says otherwise.
+/// The default fill factor for page splits.
 pub(crate) const DEFAULT_FILL: f64 = 0.5;
 
-/// A run of pages: the first one and their number.
+/// A contiguous run of pages: the first page and the count.
 pub(crate) type Run = (u64, u64);
 
 enum Root {
@@ -29,7 +29,7 @@ enum Root {
 pub(crate) struct OpenBucket {
     pub(crate) header: BucketHeader,
     root: Root,
-    /// Buckets in this one that were opened.
+    /// Nested buckets that have been opened.
     children: BTreeMap<Bytes, OpenBucket>,
     pub(crate) fill: f64,
 }
@@ -67,7 +67,7 @@ impl OpenBucket {
         Ok(open)
     }
 
-    /// The bucket as it is now, for reading.
+    /// A read view that includes uncommitted changes.
     pub(crate) fn tree<'a>(&'a self, base: Base<'a>) -> Tree<'a> {
         Tree {
             pager: base.pager,
@@ -97,7 +97,7 @@ impl OpenBucket {
         }
     }
 
-    /// Makes the commit write this bucket though no key of it changes.
+    /// Marks the bucket dirty without changing a key.
     pub(crate) fn touch(&mut self, base: Base<'_>) -> Result<()> {
         self.node(base).map(|_| ())
     }
@@ -135,7 +135,7 @@ impl OpenBucket {
         self.children.get(name)
     }
 
-    /// The bucket of that name in this one.
+    /// Opens a nested bucket.
     pub(crate) fn child(&mut self, base: Base<'_>, name: &[u8]) -> Result<&mut OpenBucket> {
         if !self.children.contains_key(name) {
             let child = match self.tree(base).get(name)? {
@@ -173,7 +173,7 @@ impl OpenBucket {
         Ok(())
     }
 
-    /// Deletes a bucket in this one; its pages are added to `freed`.
+    /// Deletes a nested bucket and adds its pages to `freed`.
     pub(crate) fn delete_bucket(
         &mut self,
         base: Base<'_>,
@@ -190,8 +190,7 @@ impl OpenBucket {
             }
             Some((_, true)) => {}
         }
-        // All of the bucket is read before anything changes, so that damage
-        // leaves the transaction as it was.
+        // Read the whole bucket first, so that a corruption error leaves the transaction unchanged.
         let mut sweep = Sweep {
             base,
             freed: Vec::new(),
@@ -208,8 +207,8 @@ impl OpenBucket {
         Ok(())
     }
 
-    /// Writes what changed in this bucket and below to new pages; afterwards
-    /// `header` names the new root.
+    /// Writes the changes in this bucket and its children to new pages, and points `header` at the
+    /// new root.
     pub(crate) fn spill(&mut self, ledger: &mut Ledger<'_>) -> Result<()> {
         self.spill_children(ledger)?;
         if let Root::Node(node) = &mut self.root {
@@ -255,8 +254,8 @@ impl OpenBucket {
     }
 }
 
-/// The value of a bucket that is small enough to lie in its parent's page: a
-/// leaf without buckets that takes a quarter page at most.
+/// Encodes a bucket inline if it qualifies: a single leaf of at most a quarter page, without nested
+/// buckets.
 fn inlined(root: &Node, sequence: u64, limit: usize) -> Option<Bytes> {
     let Items::Leaf(items) = &root.items else {
         return None;
@@ -312,7 +311,7 @@ impl Sweep<'_> {
         Ok(())
     }
 
-    /// A bucket in a bucket: as it was opened, or as it is on disk.
+    /// Sweeps a nested bucket, using its in-memory state if it is open.
     fn nested(&mut self, name: &[u8], value: &[u8], owner: Option<&OpenBucket>) -> Result<()> {
         if let Some(open) = owner.and_then(|owner| owner.opened(name)) {
             return self.bucket(open);
@@ -334,8 +333,8 @@ impl Sweep<'_> {
         Ok(())
     }
 
-    /// A tree on disk. No page is entered twice, which bounds the recursion
-    /// through damaged trees; sound ones are a few levels deep.
+    /// Sweeps an on-disk tree. No page is visited twice, which bounds the recursion in damaged
+    /// trees.
     fn pages(&mut self, root: u64, owner: Option<&OpenBucket>) -> Result<()> {
         let mut left = vec![root];
         while let Some(id) = left.pop() {

@@ -1,4 +1,4 @@
-//! From bytes to a usable database: page size, meta page, free pages.
+//! Opening a database: detects the page size, chooses a meta page and loads the freelist.
 
 use std::sync::Arc;
 
@@ -10,10 +10,10 @@ use crate::pager::Pager;
 use crate::{BucketHeader, Disk, Error, Options, Result, scan};
 
 const DEFAULT_PAGE_SIZE: usize = 4096;
-/// Page sizes that can be: 1 KiB to 16 MiB, powers of two.
+/// Valid page sizes as powers of two: 1 KiB to 16 MiB.
 const PAGE_SIZES: std::ops::RangeInclusive<u32> = 10..=24;
 
-/// Opens or initialises; says whether it did the latter.
+/// Opens or initialises a database. The flag is true if it was initialised.
 pub(crate) fn open(
     disk: Arc<dyn Disk>,
     file: Arc<str>,
@@ -68,9 +68,8 @@ pub(crate) fn possible_page_size(size: usize) -> bool {
     size.is_power_of_two() && PAGE_SIZES.contains(&size.trailing_zeros())
 }
 
-/// A crash while the file was made can leave it without meta pages: they are
-/// written last. Such a file has at most four pages and no byte in the first
-/// two of them, which no commit ever leaves.
+/// Detects a crash during creation, before the meta pages were written. Such a file has at most
+/// four pages, the first two all zeros, which no commit can produce.
 fn interrupted_creation(disk: &dyn Disk, len: u64, page_size: usize) -> std::io::Result<bool> {
     if len > 4 * page_size as u64 {
         return Ok(false);
@@ -80,9 +79,8 @@ fn interrupted_creation(disk: &dyn Disk, len: u64, page_size: usize) -> std::io:
     Ok(metas.iter().all(|byte| *byte == 0))
 }
 
-/// An empty database as bbolt's `db.init` makes it: two meta pages, a free
-/// list, a leaf. Written back to front, so that there is no meta page before
-/// there is something for it to name.
+/// Creates an empty database like bbolt's `db.init`: two meta pages, a freelist and a leaf. The
+/// meta pages are written last, so that they never point to missing pages.
 fn create(pager: &Pager, sync: bool) -> Result<Meta> {
     let size = pager.page_size;
     let meta = Meta {
@@ -121,9 +119,8 @@ fn create(pager: &Pager, sync: bool) -> Result<Meta> {
     Ok(meta)
 }
 
-/// Both meta pages. Where the second one lies depends on the page size, which
-/// the first one tells; if that is damaged all possible places are tried, as
-/// bbolt's `getPageSize` does.
+/// Reads both meta pages. The second one's offset depends on the page size stored in the first. If
+/// that is damaged, every valid size is tried, as in bbolt's `getPageSize`.
 fn read_metas(
     disk: &dyn Disk,
     len: u64,
@@ -171,7 +168,7 @@ fn choose(file: &Arc<str>, metas: &[Result<Meta, MetaFault>; 2]) -> Result<Meta>
     }
 }
 
-/// What a checksum cannot tell.
+/// Sanity-checks a meta record whose checksum is valid.
 fn check_meta(pager: &Pager, meta: &Meta) -> Result<()> {
     let page = meta.txid % 2;
     if meta.high_water > pager.file_len() / u64::from(meta.page_size) {
@@ -194,8 +191,8 @@ fn check_meta(pager: &Pager, meta: &Meta) -> Result<()> {
     pager.check_bounds(meta.root.root, meta.high_water)
 }
 
-/// The free pages: from the list on disk, or else by walking all trees. Also
-/// says where the list is.
+/// Loads the freelist from disk, or rebuilds it by walking all trees. Also returns its location on
+/// disk.
 pub(crate) fn load_freelist(pager: &Pager, meta: &Meta) -> Result<(Freelist, Option<(u64, u32)>)> {
     if meta.freelist == NO_FREELIST {
         let reached = scan::reachable(pager, meta)?;
@@ -208,8 +205,8 @@ pub(crate) fn load_freelist(pager: &Pager, meta: &Meta) -> Result<(Freelist, Opt
     if !twice && ids.iter().all(|id| (2..meta.high_water).contains(id)) {
         return Ok((Freelist::from_ids(ids), place));
     }
-    // bbolt takes such a list as it is and may then use a page for two things. What the
-    // trees reach tells the truth; the list's own pages stay until the next commit.
+    // bbolt trusts such a list and may then allocate a page twice. Rebuild it from the reachable
+    // pages instead, keeping the list's own pages until the next commit.
     let own = meta.freelist..=meta.freelist.saturating_add(overflow.into());
     let reached = scan::reachable(pager, meta)?;
     if let Some(id) = own.clone().find(|id| reached.contains(*id)) {

@@ -1,4 +1,4 @@
-//! A page of a tree, checked once when it is read, then read without copies.
+//! Tree pages, validated once on load and then accessed without copying.
 
 use std::cmp::Ordering;
 
@@ -8,17 +8,16 @@ use crate::format::{
     BUCKET_FLAG, ELEMENT_BYTES, HEADER_BYTES, PageHeader, PageKind, u32_at, u64_at,
 };
 
-/// What is wrong with some bytes that should be a page.
+/// Why a page is malformed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Damage {
-    /// What the format demands.
+    /// What the format requires.
     pub expected: String,
-    /// What is there.
+    /// What was found instead.
     pub found: String,
 }
 
-/// A branch or leaf page whose elements all lie within it. The order of its
-/// keys is not checked: that is what `check` is for.
+/// A branch or leaf page whose elements are all in bounds. Key order is only verified by `check`.
 #[derive(Debug)]
 pub struct Page {
     header: PageHeader,
@@ -109,7 +108,7 @@ impl Page {
     pub fn id(&self) -> u64 {
         self.header.id
     }
-    /// Pages after this one that belong to it.
+    /// Number of overflow pages that follow.
     pub fn overflow(&self) -> u32 {
         self.header.overflow
     }
@@ -172,8 +171,7 @@ impl Page {
         }
     }
 
-    /// Index of the first element whose key is not before `key`, and whether
-    /// it equals it.
+    /// Returns the index of the first key `>= key`, and whether it is an exact match.
     pub(crate) fn lower_bound(&self, key: &[u8]) -> (usize, bool) {
         let (mut low, mut high) = (0, self.len());
         while low < high {

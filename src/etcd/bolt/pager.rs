@@ -1,4 +1,4 @@
-//! Pages from the disk through a bounded cache.
+//! Page IO through a bounded cache.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -10,8 +10,7 @@ use crate::format::{HEADER_BYTES, PageHeader};
 use crate::page::Damage;
 use crate::{Disk, Error, Page, Result};
 
-/// A tree deeper than this is damaged: with at least two children a branch
-/// it would hold more pages than a file can.
+/// A deeper tree must be damaged: with at least two children per branch, it wouldn't fit in a file.
 pub(crate) const MAX_DEPTH: usize = 64;
 
 #[derive(Clone)]
@@ -103,7 +102,7 @@ impl Pager {
         Ok(())
     }
 
-    /// Fails unless `id` can be a page of a tree below the mark `high`.
+    /// Fails unless `id` is a valid tree page number below the high water mark `high`.
     pub(crate) fn check_bounds(&self, id: u64, high: u64) -> Result<()> {
         if id < 2 || id >= high {
             return Err(self.corrupt(
@@ -130,25 +129,25 @@ impl Pager {
         Ok(page)
     }
 
-    /// Like [`Pager::load`], but leaves the cache alone.
+    /// Like [`Pager::load`], but bypasses the cache.
     pub(crate) fn read(&self, id: u64, high: u64) -> Result<Page> {
         let data = self.read_raw(id, high)?;
         Page::parse(id, data).map_err(|damage| self.damage(id, damage))
     }
 
-    /// All bytes of page `id` and of the overflow that its header names.
+    /// Reads page `id` and its overflow pages.
     pub(crate) fn read_raw(&self, id: u64, high: u64) -> Result<Bytes> {
         self.read_raw_guessing(id, high, 0)
     }
 
-    /// Like [`Pager::read_raw`]; `guess` pages of overflow are read along with the first,
-    /// which saves a read where there are as many.
+    /// Like [`Pager::read_raw`], but reads `guess` overflow pages ahead, which saves a read if the
+    /// guess is right.
     pub(crate) fn read_raw_guessing(&self, id: u64, high: u64, guess: u32) -> Result<Bytes> {
         let behind = (self.file_len() / self.page_size as u64).saturating_sub(id + 1);
         let guess = u64::from(guess).min(behind) as usize;
         let mut data = vec![0; (guess + 1) * self.page_size];
         match self.read_at(id, &mut data) {
-            // What can't be read may be a page that nobody asked for.
+            // The error may only affect the read-ahead.
             Err(_) if guess > 0 => return self.read_raw(id, high),
             read => read?,
         }
@@ -162,8 +161,7 @@ impl Pager {
                     format!("{overflow} overflow pages"),
                 ));
             }
-            // Asks the file's length first, so that a damaged header cannot
-            // make us reserve more memory than the file has bytes.
+            // Check the file size first, so that a damaged header can't cause a huge allocation.
             let size = (overflow as usize + 1) * self.page_size;
             let end = id * self.page_size as u64 + size as u64;
             if end > self.file_len() {
@@ -211,13 +209,12 @@ impl Pager {
         self.disk.sync_data().map_err(|e| self.io("sync", e))
     }
 
-    /// Puts a page that was just written into the cache, in the place of
-    /// whatever had its number before.
+    /// Caches a newly written page, replacing any entry with the same number.
     pub(crate) fn remember(&self, page: Page) {
         self.cache.insert(page.id(), Arc::new(page));
     }
 
-    /// Forgets a page number whose new content is no tree page.
+    /// Evicts a page that is no longer a tree page.
     pub(crate) fn forget(&self, id: u64) {
         self.cache.remove(&id);
     }

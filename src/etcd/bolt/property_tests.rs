@@ -1,4 +1,4 @@
-//! Random operations against a model that is a map.
+//! Property tests that compare random operations with a map as the model.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Snapshots.
+//! Read transactions: snapshots of a commit.
 
 use std::io::Write;
 use std::sync::Arc;
@@ -11,18 +11,17 @@ use crate::format::{BUCKET_HEADER_BYTES, BucketHeader, Meta};
 use crate::pager::Pager;
 use crate::{Error, Page, Result, error};
 
-/// Bytes that [`ReadTx::write_to`] holds at a time.
+/// Buffer size of [`ReadTx::write_to`].
 const COPY_BYTES: usize = 1 << 20;
 
-/// A snapshot: the state of one commit, however long it is kept. Dropping it
-/// lets the pages that only it shows be reused.
+/// A consistent snapshot of one commit. Its pages can't be reused until it is dropped.
 pub struct ReadTx {
     inner: Arc<Inner>,
     meta: Meta,
 }
 
 impl ReadTx {
-    /// `inner` has counted this snapshot among its readers already.
+    /// The snapshot must already be registered as a reader in `inner`.
     pub(crate) fn new(inner: Arc<Inner>, meta: Meta) -> ReadTx {
         ReadTx { inner, meta }
     }
@@ -31,7 +30,7 @@ impl ReadTx {
         &self.inner.pager
     }
 
-    /// The number of the commit that this snapshot shows.
+    /// The transaction ID of the snapshot's commit.
     pub fn id(&self) -> u64 {
         self.meta.txid
     }
@@ -58,19 +57,19 @@ impl ReadTx {
         }
     }
 
-    /// Names of the buckets at the top, ascending.
+    /// The names of the top-level buckets, sorted.
     pub fn root_buckets(&self) -> Result<Vec<Bytes>> {
         self.root().buckets()
     }
 
-    /// A bucket at the top; `None` if there is none of that name.
+    /// Returns a top-level bucket, or `None` if it doesn't exist.
     pub fn bucket(&self, name: &[u8]) -> Result<Option<Bucket<'_>>> {
         self.root().bucket(name)
     }
 
-    /// Streams a consistent copy in bounded memory, as bbolt's `Tx.WriteTo`
-    /// does: both meta pages show this commit, the second one numbered one
-    /// lower. Returns the bytes written, always [`ReadTx::size_bytes`].
+    /// Streams a consistent copy in bounded memory, as bbolt's `Tx.WriteTo` does: both meta pages
+    /// describe this commit, the second with the previous transaction ID. Returns the bytes
+    /// written, always [`ReadTx::size_bytes`].
     pub fn write_to(&self, out: &mut dyn Write) -> Result<u64> {
         let pager = &self.inner.pager;
         let failed = |source| pager.io("write the copy", source);
@@ -112,8 +111,8 @@ pub struct Bucket<'tx> {
 }
 
 impl<'tx> Bucket<'tx> {
-    /// Opens a bucket from its value in the parent. `parent` is the page that
-    /// damage is reported for.
+    /// Opens a bucket from its value in the parent. `parent` is the page to report in corruption
+    /// errors.
     pub(crate) fn open(
         pager: &'tx Pager,
         high: u64,
@@ -156,19 +155,17 @@ impl<'tx> Bucket<'tx> {
         Cursor::new(self.tree.clone())
     }
 
-    /// The bucket's counter.
+    /// The bucket's sequence number.
     pub fn sequence(&self) -> u64 {
         self.header.sequence
     }
 
-    /// The page of the tree's root; 0 for a bucket that lies inline in its
-    /// parent's page.
+    /// The root page; 0 for an inline bucket.
     pub fn root_page(&self) -> u64 {
         self.header.root
     }
 
-    /// A bucket in this bucket; `None` if there is none of that name, or if
-    /// it is a plain key.
+    /// Returns a nested bucket, or `None` if the key is missing or not a bucket.
     pub fn bucket(&self, name: &[u8]) -> Result<Option<Bucket<'tx>>> {
         match self.tree.get(name)? {
             Some((value, true)) => {
@@ -178,7 +175,7 @@ impl<'tx> Bucket<'tx> {
         }
     }
 
-    /// Names of the buckets in this bucket, ascending.
+    /// The names of the nested buckets, sorted.
     pub fn buckets(&self) -> Result<Vec<Bytes>> {
         let mut names = Vec::new();
         self.for_each(|key, value| {
@@ -202,7 +199,7 @@ impl<'tx> Bucket<'tx> {
     }
 }
 
-/// The error for a bucket that is not there.
+/// The error for a missing bucket.
 pub(crate) fn not_found(name: &[u8]) -> Error {
     Error::BucketNotFound {
         name: error::printable(name),

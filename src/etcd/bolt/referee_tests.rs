@@ -1,5 +1,5 @@
-//! The reference decides: its etcd makes files that are read here, and reads
-//! files that are made here; `etcdutl snapshot status` runs bbolt's own check.
+//! Compatibility with the real etcd: each side reads the other's files, and
+//! `etcdutl snapshot status` runs bbolt's own check on ours.
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};

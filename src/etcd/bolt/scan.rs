@@ -1,8 +1,8 @@
-//! Finding the free pages of a file that lists none, by walking all trees.
+//! Rebuilds the freelist of a file that has none, by walking all trees.
 //!
-//! The walk goes level by level with sorted page numbers, so that it reads
-//! the file front to back, and of leaves it looks at the records only: of a leaf
-//! that stands alone, as those with large values do, it reads no more.
+//! The walk is breadth-first with sorted page numbers, so reads are mostly sequential. Leaves only
+//! need their element headers, so for an isolated leaf (typical with large values) only the start
+//! is read.
 
 use std::ops::Range;
 
@@ -12,9 +12,9 @@ use crate::format::{
 };
 use crate::pager::Pager;
 
-/// Most pages that one read fetches.
+/// Maximum number of pages per read.
 const WINDOW_PAGES: u64 = 64;
-/// What is read of a page that stands alone. No page is smaller.
+/// How much of an isolated page is read: the minimum page size.
 const HEAD_BYTES: usize = 1024;
 
 /// A set of page numbers below a bound.
@@ -53,12 +53,10 @@ impl PageSet {
     }
 }
 
-/// All pages that the commit reaches: its trees, the meta pages, and the free
-/// list's own pages. Fails at the first page that is damaged or is reached
-/// twice.
+/// All pages that the commit reaches: its trees, the meta pages, and the freelist's own pages.
+/// Fails at the first page that is damaged or is reached twice.
 pub(crate) fn reachable(pager: &Pager, meta: &Meta) -> Result<PageSet> {
-    // Each page is at least a bit here, so a mark far beyond the file would
-    // cost memory that no page stands for.
+    // The set takes one bit per page, so a bogus high water mark could exhaust memory.
     let size = meta.high_water.saturating_mul(pager.page_size as u64);
     if size > pager.file_len() {
         return Err(pager.corrupt(
@@ -111,7 +109,7 @@ impl Walk<'_> {
         Ok(())
     }
 
-    /// The ids from index `from` on, without a gap, that one read can fetch.
+    /// The consecutive IDs starting at index `from` that fit in one read.
     fn run(&self, ids: &[u64], from: usize) -> Result<Range<usize>> {
         let mut end = from + 1;
         self.pager.check_bounds(ids[from], self.high)?;
@@ -125,7 +123,7 @@ impl Walk<'_> {
         Ok(from..end)
     }
 
-    /// Looks at a page of which the beginning is at hand.
+    /// Visits a page, given at least its first bytes.
     fn page(&mut self, id: u64, data: &[u8]) -> Result<()> {
         // A page always holds a header: the page size is at least 1024.
         let Some(header) = PageHeader::read(data) else {

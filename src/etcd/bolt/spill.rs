@@ -1,6 +1,5 @@
-//! From nodes back to pages: merging what got small, splitting what got
-//! large, with the thresholds of bbolt's `node.go`, so that files come out
-//! as large as the reference's.
+//! Turns nodes back into pages, merging small ones and splitting large ones. Uses the thresholds of
+//! bbolt's `node.go`, so that file sizes match.
 
 use bytes::Bytes;
 
@@ -10,12 +9,12 @@ use crate::node::{BranchItem, Child, Encoder, Items, LeafItem, Node, descend};
 use crate::pager::{MAX_DEPTH, Pager};
 use crate::{Page, Result};
 
-/// Fewest elements that a split leaves on a page.
+/// Minimum number of elements per page after a split.
 const MIN_KEYS: usize = 2;
-/// A page counts its elements in 16 bits, and 0xFFFF has a meaning of its own.
+/// The element count has 16 bits, and 0xFFFF is reserved.
 const MAX_KEYS: usize = 0xFFFE;
 
-/// What a commit takes, gives up and writes.
+/// The pages that a commit allocates, frees and writes.
 pub(crate) struct Ledger<'a> {
     pub(crate) pager: &'a Pager,
     pub(crate) freelist: &'a mut Freelist,
@@ -23,18 +22,18 @@ pub(crate) struct Ledger<'a> {
     pub(crate) old_high: u64,
     /// The high water mark that the commit will have.
     pub(crate) high: u64,
-    /// Runs given up: first page and length.
+    /// Freed runs: first page and length.
     pub(crate) freed: Vec<(u64, u64)>,
-    /// Runs taken from the free list.
+    /// Runs allocated from the freelist.
     pub(crate) reused: Vec<(u64, u64)>,
-    /// Runs taken from above the old mark.
+    /// Runs allocated above the old high water mark.
     pub(crate) grown: Vec<(u64, u64)>,
     /// Pages to be written.
     pub(crate) pages: Vec<(u64, Bytes)>,
 }
 
 impl Ledger<'_> {
-    /// A run of pages that nothing refers to.
+    /// Allocates contiguous pages and returns the first.
     pub(crate) fn take(&mut self, pages: usize) -> u64 {
         let pages = pages as u64;
         if let Some(id) = self.freelist.take(pages) {
@@ -47,7 +46,7 @@ impl Ledger<'_> {
         id
     }
 
-    /// Gives up a page with its overflow.
+    /// Frees a page and its overflow.
     pub(crate) fn free(&mut self, page: Option<(u64, u32)>) {
         if let Some((id, overflow)) = page {
             self.freed.push((id, u64::from(overflow) + 1));
@@ -55,12 +54,11 @@ impl Ledger<'_> {
     }
 }
 
-/// Merges nodes that lost elements with a neighbour and drops empty ones.
-/// To be called with the root of a tree; a root that is a branch with one
-/// child gives its place to the child.
+/// Merges underfull nodes with a sibling and drops empty ones. A root branch with a single child is
+/// replaced by that child.
 pub(crate) fn rebalance(root: &mut Node, ledger: &mut Ledger<'_>) -> Result<()> {
     rebalance_children(root, ledger, 1)?;
-    // The count keeps a damaged chain of single children from going round.
+    // Count the levels in case a damaged tree has a cycle.
     let mut levels = 0;
     while root.shrunk
         && levels < MAX_DEPTH
@@ -107,8 +105,7 @@ fn rebalance_children(node: &mut Node, ledger: &mut Ledger<'_>, depth: usize) ->
         } else if items.len() == 1 {
             index += 1;
         } else {
-            // With the left neighbour if there is one; what was merged is
-            // not looked at again.
+            // Prefer the left sibling. The merged node isn't revisited.
             let left = index.saturating_sub(1);
             let right = items.remove(left + 1);
             merge(&mut items[left], right, ledger, depth, page)?;
@@ -182,8 +179,8 @@ pub(crate) fn spill_tree(root: Node, fill: f64, ledger: &mut Ledger<'_>) -> Resu
     Ok(pages.first().map_or(0, |(_, id)| *id))
 }
 
-/// Writes a node and all nodes below it; returns the first key and the
-/// number of each page that came of it.
+/// Writes a node and all nodes below it; returns the first key and the number of each resulting
+/// page.
 fn spill(node: Node, fill: f64, ledger: &mut Ledger<'_>) -> Result<Vec<(Bytes, u64)>> {
     let page_size = ledger.pager.page_size;
     let items = match node.items {

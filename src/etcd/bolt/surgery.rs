@@ -1,7 +1,5 @@
-//! Page edits beneath all transactions: to damage a file on purpose, to look
-//! at a damaged one, to repair it (what bbolt's `surgery` commands do). No
-//! lock is taken and no checksum asked for; a file in use elsewhere changes
-//! under its user.
+//! Raw page access for damaging, inspecting and repairing a file, like bbolt's `surgery` commands.
+//! It bypasses transactions, locks and checksums, so it also modifies a file that is in use.
 
 use std::fs::{File, OpenOptions};
 use std::os::unix::fs::FileExt;
@@ -15,35 +13,34 @@ use crate::format::{
 use crate::node::{Child, Encoder, Items, Node};
 use crate::{Db, Error, Options, Page, Result};
 
-/// A database file, page by page.
+/// A database file opened for raw page access.
 pub struct RawFile {
     file: File,
     name: Arc<str>,
     page_size: usize,
 }
 
-/// A page with its overflow, as it is.
+/// An unvalidated page and its overflow.
 #[derive(Clone, Debug)]
 pub struct RawPage {
-    /// What its first 16 bytes say.
+    /// The page header.
     pub header: PageHeader,
-    /// All bytes, overflow included as far as the file has it.
+    /// The page's bytes, including overflow up to the end of the file.
     pub data: Vec<u8>,
 }
 
-/// A line of the list of pages.
+/// An entry in the page listing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PageInfo {
-    /// Where the page is. Its header may say otherwise.
+    /// The page's position in the file, which may differ from the ID in its header.
     pub id: u64,
-    /// What its header says that it is.
+    /// The type in the header.
     pub kind: PageKind,
-    /// Elements, as its header says.
+    /// The element count in the header.
     pub count: u16,
-    /// Overflow pages, as its header says.
+    /// The overflow count in the header.
     pub overflow: u32,
-    /// True if no tree uses it, so that the content means nothing; `None` if
-    /// damage hides which pages are free.
+    /// Whether the page is free, and its contents stale. `None` if the file is too damaged to tell.
     pub free: Option<bool>,
 }
 
@@ -54,7 +51,7 @@ impl RawFile {
         Self::open_as(path, true)
     }
 
-    /// Opens a file for looking only.
+    /// Opens a file read-only.
     pub fn open_read_only(path: &Path) -> Result<RawFile> {
         Self::open_as(path, false)
     }
@@ -127,12 +124,12 @@ impl RawFile {
             .map_err(|e| self.io("get the file size".into(), e))
     }
 
-    /// True if the file has no bytes.
+    /// Whether the file is empty.
     pub fn is_empty(&self) -> Result<bool> {
         Ok(self.len()? == 0)
     }
 
-    /// Bytes of a page.
+    /// The page size in bytes.
     pub fn page_size(&self) -> usize {
         self.page_size
     }
@@ -147,7 +144,7 @@ impl RawFile {
         Ok([self.meta_at(0)?, self.meta_at(self.page_size as u64)?])
     }
 
-    /// Which meta page is the one in force, and its record.
+    /// The active meta page's number and record.
     pub fn active_meta(&self) -> Result<(u64, Meta)> {
         match self.metas()? {
             [Ok(first), Ok(second)] if second.txid > first.txid => Ok((1, second)),
@@ -181,8 +178,7 @@ impl RawFile {
         Ok(RawPage { header, data })
     }
 
-    /// Writes bytes at the start of page `id`: a whole number of pages that
-    /// are in the file.
+    /// Overwrites pages starting at `id`. `data` must be whole pages and fit within the file.
     pub fn write_page(&self, id: u64, data: &[u8]) -> Result<()> {
         let pages = (data.len() / self.page_size) as u64;
         if data.is_empty() || !data.len().is_multiple_of(self.page_size) {
@@ -199,7 +195,7 @@ impl RawFile {
         self.write_bytes(id, 0, data)
     }
 
-    /// Writes bytes somewhere in page `id` or behind it.
+    /// Writes `data` at offset `at` from the start of page `id`.
     fn write_bytes(&self, id: u64, at: usize, data: &[u8]) -> Result<()> {
         self.file
             .write_all_at(data, id * self.page_size as u64 + at as u64)
@@ -207,8 +203,7 @@ impl RawFile {
             .map_err(|e| self.io(format!("write page {id}"), e))
     }
 
-    /// All pages up to the high water mark, overflow pages not on lines of
-    /// their own.
+    /// Lists the pages up to the high water mark, omitting overflow pages.
     pub fn list_pages(&self) -> Result<Vec<PageInfo>> {
         let high = match self.active_meta() {
             Ok((_, meta)) => meta.high_water.min(self.page_count()?),
@@ -233,7 +228,7 @@ impl RawFile {
                 overflow: header.overflow,
                 free,
             });
-            // What a free page says about its overflow means nothing.
+            // A free page's overflow count is stale.
             id += match free {
                 Some(true) => 1,
                 _ => u64::from(header.overflow) + 1,
@@ -275,8 +270,8 @@ impl RawFile {
         self.write_page(id, &vec![0; page.data.len()])
     }
 
-    /// Copies page `from` with its overflow over page `to`, which gets its
-    /// own number.
+    /// Copies page `from` with its overflow over page `to`, and updates the ID in the copy's
+    /// header.
     pub fn copy_page(&self, from: u64, to: u64) -> Result<()> {
         let mut page = self.read_page(from)?;
         PageHeader {
@@ -292,9 +287,8 @@ impl RawFile {
         self.clear_elements(id, 0, None)
     }
 
-    /// Removes elements `start` to before `end` (`None`: to the last) of a
-    /// branch or leaf. True if pages may have become unreachable, so that a
-    /// free list on disk is wrong from now on: see
+    /// Removes elements `start..end` (`None` means to the end) from a branch or leaf. Returns true
+    /// if pages may have become unreachable, which invalidates the on-disk freelist: see
     /// [`RawFile::abandon_freelist`].
     pub fn clear_elements(&self, id: u64, start: usize, end: Option<usize>) -> Result<bool> {
         let raw = self.read_page(id)?;
@@ -332,8 +326,7 @@ impl RawFile {
         Ok(!page.is_leaf() || pages as u32 - 1 != page.overflow())
     }
 
-    /// Puts the older meta page in the place of the newer one: the last
-    /// commit is undone.
+    /// Undoes the last commit by copying the older meta page over the newer one.
     pub fn revert_meta(&self) -> Result<()> {
         let (active, _) = self.active_meta()?;
         let other = 1 - active;
@@ -343,8 +336,7 @@ impl RawFile {
         self.copy_page(other, active)
     }
 
-    /// Makes both meta pages say that there is no free list, so that it is
-    /// found out anew when the file is opened.
+    /// Removes the freelist from both meta pages, so that it is rebuilt on the next open.
     pub fn abandon_freelist(&self) -> Result<()> {
         for (id, meta) in (0..).zip(self.metas()?) {
             if let Ok(meta) = meta {
@@ -361,10 +353,9 @@ impl RawFile {
     }
 }
 
-/// The pages on the way to a key: from the root of its bucket to the leaf
-/// on which it is, or would be. The bucket is named by its path; a bucket
-/// inline in its parent has no pages. Takes the shared lock, so that nobody may
-/// be writing the file.
+/// Returns the pages from a bucket's root to the leaf that holds, or would hold, `key`. `bucket` is
+/// a path of names; an inline bucket has no pages. Takes the shared lock, so the file must not be
+/// open for writing.
 pub fn locate(path: &Path, bucket: &[&[u8]], key: &[u8]) -> Result<Vec<u64>> {
     let options = Options {
         read_only: true,
@@ -374,7 +365,7 @@ pub fn locate(path: &Path, bucket: &[&[u8]], key: &[u8]) -> Result<Vec<u64>> {
     locate_in(&Db::open(path, options)?, bucket, key)
 }
 
-/// What [`locate`] finds, in a database that is open.
+/// Like [`locate`], for an open database.
 pub fn locate_in(db: &Db, bucket: &[&[u8]], key: &[u8]) -> Result<Vec<u64>> {
     let tx = db.begin_read()?;
     let mut found = tx.root();

@@ -1,4 +1,4 @@
-//! Page edits do what they say, and the check notices.
+//! Tests that page edits take effect and that the consistency check detects them.
 
 use std::path::{Path, PathBuf};
 

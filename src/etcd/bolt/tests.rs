@@ -1,4 +1,4 @@
-//! What the engine promises, on real files.
+//! Tests of the engine's guarantees, on real files.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

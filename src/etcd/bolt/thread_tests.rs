@@ -1,4 +1,4 @@
-//! Readers beside a writer: each snapshot is one commit, whole.
+//! Tests snapshot isolation with concurrent readers and a writer.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

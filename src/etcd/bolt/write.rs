@@ -19,8 +19,7 @@ const ARENA_BYTES: usize = 64 << 10;
 /// The write transaction: sees its own writes, and nobody else sees them
 /// before [`WriteTx::commit`]. Dropping it rolls back.
 ///
-/// The buckets that its methods name are those at the top; nested ones are
-/// reached through [`WriteTx::bucket_mut`].
+/// Its methods take top-level bucket names. Use [`WriteTx::bucket_mut`] for nested buckets.
 pub struct WriteTx {
     inner: Arc<Inner>,
     /// Taken when the transaction ends.
@@ -64,7 +63,7 @@ impl WriteTx {
         }
     }
 
-    /// A bucket as it is now, for reading.
+    /// A read view of a bucket, including uncommitted changes.
     fn view(&self, name: &[u8]) -> Result<(Tree<'_>, u64)> {
         let base = self.base();
         if let Some(open) = self.root.opened(name) {
@@ -79,7 +78,7 @@ impl WriteTx {
         }
     }
 
-    /// The number that the commit will have.
+    /// The transaction ID that the commit will have.
     pub fn id(&self) -> u64 {
         self.base.txid + 1
     }
@@ -89,33 +88,33 @@ impl WriteTx {
         self.base.high_water * self.inner.pager.page_size as u64
     }
 
-    /// Creates a bucket at the top; an error if there is one.
+    /// Creates a top-level bucket. Fails if it already exists.
     pub fn create_bucket(&mut self, name: &[u8]) -> Result<()> {
         self.top().create_bucket(name)
     }
 
-    /// Creates a bucket at the top unless there is one; true if there was none.
+    /// Creates a top-level bucket if it is missing. Returns true if it was created.
     pub fn create_bucket_if_missing(&mut self, name: &[u8]) -> Result<bool> {
         self.top().create_bucket_if_missing(name)
     }
 
-    /// Deletes a bucket at the top with all that is in it.
+    /// Deletes a top-level bucket and its contents.
     pub fn delete_bucket(&mut self, name: &[u8]) -> Result<()> {
         self.top().delete_bucket(name)
     }
 
-    /// Sets a key in a bucket at the top.
+    /// Sets a key in a top-level bucket.
     pub fn put(&mut self, bucket: &[u8], key: &[u8], value: &[u8]) -> Result<()> {
         self.top().into_bucket(bucket)?.put(key, value)
     }
 
-    /// Deletes a key in a bucket at the top; true if it was there.
+    /// Deletes a key from a top-level bucket. Returns true if it existed.
     pub fn delete(&mut self, bucket: &[u8], key: &[u8]) -> Result<bool> {
         self.top().into_bucket(bucket)?.delete(key)
     }
 
-    /// The value of a key, own writes included; `None` if there is none or
-    /// if it is a nested bucket.
+    /// The value of a key, including uncommitted writes; `None` if there is none or if it is a
+    /// nested bucket.
     pub fn get(&self, bucket: &[u8], key: &[u8]) -> Result<Option<Bytes>> {
         Ok(match self.view(bucket)?.0.get(key)? {
             Some((value, false)) => Some(value),
@@ -123,12 +122,12 @@ impl WriteTx {
         })
     }
 
-    /// A cursor over a bucket at the top, own writes included.
+    /// A cursor over a top-level bucket, including uncommitted writes.
     pub fn cursor(&self, bucket: &[u8]) -> Result<Cursor<'_>> {
         Ok(Cursor::new(self.view(bucket)?.0))
     }
 
-    /// True if there is a bucket of that name at the top.
+    /// Whether a top-level bucket exists.
     pub fn has_bucket(&self, name: &[u8]) -> Result<bool> {
         Ok(matches!(
             self.root.tree(self.base()).get(name)?,
@@ -136,7 +135,7 @@ impl WriteTx {
         ))
     }
 
-    /// Names of the buckets at the top, ascending.
+    /// The names of the top-level buckets, sorted.
     pub fn root_buckets(&self) -> Result<Vec<Bytes>> {
         let mut cursor = Cursor::new(self.root.tree(self.base()));
         let mut names = Vec::new();
@@ -148,30 +147,29 @@ impl WriteTx {
         Ok(names)
     }
 
-    /// How full pages of a bucket are left when they split, 0.1 to 1.0.
-    /// Holds for this transaction only; 0.5 unless set. etcd sets 0.9 where
-    /// keys only arrive at the end.
+    /// Sets a bucket's fill factor for page splits in this transaction: 0.1 to 1.0, default 0.5.
+    /// etcd uses 0.9 for append-only buckets.
     pub fn set_fill_percent(&mut self, bucket: &[u8], fill: f64) -> Result<()> {
         self.top().into_bucket(bucket)?.set_fill_percent(fill);
         Ok(())
     }
 
-    /// The counter of a bucket at the top.
+    /// A top-level bucket's sequence number.
     pub fn sequence(&self, bucket: &[u8]) -> Result<u64> {
         Ok(self.view(bucket)?.1)
     }
 
-    /// Sets the counter of a bucket at the top.
+    /// Sets a top-level bucket's sequence number.
     pub fn set_sequence(&mut self, bucket: &[u8], value: u64) -> Result<()> {
         self.top().into_bucket(bucket)?.set_sequence(value)
     }
 
-    /// Adds one to the counter of a bucket at the top and returns it.
+    /// Increments a top-level bucket's sequence number and returns the new value.
     pub fn next_sequence(&mut self, bucket: &[u8]) -> Result<u64> {
         self.top().into_bucket(bucket)?.next_sequence()
     }
 
-    /// The bucket at a path of names; no names give the bucket of buckets.
+    /// Opens the bucket at `path`. An empty path is the root bucket.
     pub fn bucket_mut(&mut self, path: &[&[u8]]) -> Result<BucketMut<'_>> {
         let mut bucket = self.top();
         for name in path {
@@ -184,10 +182,9 @@ impl WriteTx {
     /// When it returns, the commit is durable (unless `sync` is off) and new
     /// snapshots show it.
     ///
-    /// After an error the batch is lost and the database shows the state
-    /// before it. If the error came when the meta page was on its way, or
-    /// from a sync, nobody knows what the disk holds: further writes are then
-    /// refused ([`Error::Poisoned`]) until the database is opened again.
+    /// On error, the transaction is rolled back. If a sync or the meta page write failed, the
+    /// disk's state is unknown, and writes fail with [`Error::Poisoned`] until the database is
+    /// reopened.
     pub fn commit(mut self) -> Result<()> {
         // Only this method and drop take the writer, and both end `self`.
         let Some(mut writer) = self.writer.take() else {
@@ -199,7 +196,7 @@ impl WriteTx {
         result
     }
 
-    /// Forgets everything that this transaction did.
+    /// Discards the transaction's changes.
     pub fn rollback(self) {}
 }
 
@@ -220,7 +217,7 @@ pub struct BucketMut<'tx> {
 }
 
 impl<'tx> BucketMut<'tx> {
-    /// The bucket of that name in this one.
+    /// Opens a nested bucket.
     pub fn into_bucket(self, name: &[u8]) -> Result<BucketMut<'tx>> {
         Ok(BucketMut {
             base: self.base,
@@ -230,13 +227,12 @@ impl<'tx> BucketMut<'tx> {
         })
     }
 
-    /// Creates a bucket in this one; an error if there is one.
+    /// Creates a nested bucket. Fails if it already exists.
     pub fn create_bucket(&mut self, name: &[u8]) -> Result<()> {
         self.open.create(self.base, name)
     }
 
-    /// Creates a bucket in this one unless there is one; true if there was
-    /// none.
+    /// Creates a nested bucket if it is missing. Returns true if it was created.
     pub fn create_bucket_if_missing(&mut self, name: &[u8]) -> Result<bool> {
         match self.create_bucket(name) {
             Ok(()) => Ok(true),
@@ -245,7 +241,7 @@ impl<'tx> BucketMut<'tx> {
         }
     }
 
-    /// Deletes a bucket in this one with all that is in it.
+    /// Deletes a nested bucket and its contents.
     pub fn delete_bucket(&mut self, name: &[u8]) -> Result<()> {
         self.open.delete_bucket(self.base, name, self.freed)
     }
@@ -281,13 +277,13 @@ impl<'tx> BucketMut<'tx> {
         self.arena.split().freeze()
     }
 
-    /// Deletes a key; true if it was there.
+    /// Deletes a key. Returns true if it existed.
     pub fn delete(&mut self, key: &[u8]) -> Result<bool> {
         self.open.delete(self.base, key)
     }
 
-    /// The value of a key, own writes included; `None` if there is none or
-    /// if it is a bucket.
+    /// The value of a key, including uncommitted writes; `None` if there is none or if it is a
+    /// bucket.
     pub fn get(&self, key: &[u8]) -> Result<Option<Bytes>> {
         Ok(match self.open.tree(self.base).get(key)? {
             Some((value, false)) => Some(value),
@@ -295,29 +291,29 @@ impl<'tx> BucketMut<'tx> {
         })
     }
 
-    /// A cursor, own writes included.
+    /// A cursor that sees uncommitted writes.
     pub fn cursor(&self) -> Cursor<'_> {
         Cursor::new(self.open.tree(self.base))
     }
 
-    /// How full pages are left when they split, 0.1 to 1.0.
+    /// Sets the fill factor for page splits, from 0.1 to 1.0.
     pub fn set_fill_percent(&mut self, fill: f64) {
         self.open.fill = fill;
     }
 
-    /// The bucket's counter.
+    /// The bucket's sequence number.
     pub fn sequence(&self) -> u64 {
         self.open.header.sequence
     }
 
-    /// Sets the bucket's counter.
+    /// Sets the bucket's sequence number.
     pub fn set_sequence(&mut self, value: u64) -> Result<()> {
         self.open.touch(self.base)?;
         self.open.header.sequence = value;
         Ok(())
     }
 
-    /// Adds one to the bucket's counter and returns it.
+    /// Increments the bucket's sequence number and returns the new value.
     pub fn next_sequence(&mut self) -> Result<u64> {
         let next = self.sequence().wrapping_add(1);
         self.set_sequence(next)?;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-/// The result of everything in this crate.
+/// This crate's result type.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
 /// An error of the state machine. The texts are those that etcd's clients see

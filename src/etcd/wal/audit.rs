@@ -1,5 +1,5 @@
-//! Reading a whole log to say what is wrong with it, and where. Nothing is kept but
-//! numbers, so a log of any length takes little memory.
+//! Scans a whole log and locates any corruption. Entries aren't retained, so long logs need little
+//! memory.
 
 use std::path::Path;
 
@@ -18,33 +18,33 @@ use crate::{
     segments,
 };
 
-/// What a log came to.
+/// A summary of a log.
 #[derive(Debug, Default)]
 pub struct Audit {
-    /// Its segments in their order.
+    /// The segments, oldest first.
     pub segments: Vec<Segment>,
     /// The metadata record, empty if there was none.
     pub metadata: Bytes,
     /// The last hard state.
     pub hard_state: HardState,
-    /// The snapshot records in their order.
+    /// The snapshot records, oldest first.
     pub snapshots: Vec<Snapshot>,
     /// Index of the first entry; 0 without entries.
     pub first_index: u64,
     /// Index of the last entry; 0 without entries.
     pub last_index: u64,
-    /// The last segment ends in a record that a crash tore; a member mends that.
+    /// Whether the last record was torn by a crash. etcd repairs this on startup.
     pub torn: bool,
-    /// What stopped the reading; `None` when the log is sound.
+    /// The corruption that stopped the scan; `None` if the log is intact.
     pub damage: Option<Damage>,
 }
 
-/// Something that is wrong with a log.
+/// Corruption in a log, and its location.
 #[derive(Debug)]
 pub struct Damage {
     /// The segment's file name.
     pub file: String,
-    /// Bytes from the segment's beginning to the record.
+    /// The record's byte offset in the segment.
     pub offset: u64,
     /// What is wrong.
     pub error: Error,
@@ -90,7 +90,7 @@ pub fn audit(dir: &Path) -> Result<Audit> {
     }
 }
 
-/// Takes a record; false at the end.
+/// Processes one record. Returns false at the end of the log.
 fn step(decoder: &mut Decoder, audit: &mut Audit) -> Result<bool> {
     let Some(record) = decoder.next()? else {
         return Ok(false);

@@ -1,12 +1,12 @@
-//! What can be wrong with a log or a snapshot file.
+//! Errors in logs and snapshot files.
 
 use std::{io, path::PathBuf};
 
-/// Where etcd has a text for it, the text is etcd's (`server/wal/wal.go`,
-/// `walpb/record.go`, `snap/snapshotter.go`), because operators search for it.
+/// Uses etcd's message wherever there is one (`server/wal/wal.go`, `walpb/record.go`,
+/// `snap/snapshotter.go`), because operators search for it.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// The disk said no.
+    /// A file operation failed.
     #[error("{action} {}: {source}", path.display())]
     Io {
         action: &'static str,
@@ -14,22 +14,22 @@ pub enum Error {
         #[source]
         source: io::Error,
     },
-    /// A log is already there.
+    /// The log already exists.
     #[error("file already exists")]
     Exists,
     /// No segment holds the wanted index, or a segment is missing from the sequence.
     #[error("wal: file not found")]
     FileNotFound,
-    /// Segments name different members or clusters.
+    /// Segments belong to different members or clusters.
     #[error("wal: conflicting metadata found")]
     MetadataConflict,
-    /// A segment does not continue the one before it.
+    /// A segment's CRC doesn't continue from the previous segment.
     #[error("wal: crc mismatch")]
     CrcMismatch,
-    /// A record's bytes are not those that were written.
+    /// A record fails its checksum.
     #[error("walpb: crc mismatch")]
     RecordCrcMismatch,
-    /// The log has a snapshot at the wanted index but of another term.
+    /// The snapshot record at the requested index has a different term.
     #[error("wal: snapshot mismatch")]
     SnapshotMismatch,
     /// The log has no record of the wanted snapshot.
@@ -38,13 +38,13 @@ pub enum Error {
     /// An entry's index leaves a gap.
     #[error("wal: slice bounds out of range")]
     SliceOutOfRange,
-    /// A record of a type that nobody writes.
+    /// A record has an unknown type.
     #[error("unexpected block type {0}")]
     UnexpectedType(i64),
-    /// The tail of the last segment was torn by a crash; [`crate::repair`] mends that.
+    /// The tail of the last segment was torn by a crash; [`crate::repair`] fixes it.
     #[error("unexpected EOF")]
     UnexpectedEof,
-    /// A record, entry or snapshot that is not the protobuf message it should be.
+    /// A record, entry or snapshot can't be decoded.
     #[error("{what} in {}: {source}", path.display())]
     Decode {
         what: &'static str,
@@ -58,16 +58,16 @@ pub enum Error {
     /// There is no usable snapshot file.
     #[error("snap: no available snapshot")]
     NoSnapshot,
-    /// A snapshot file with nothing in it.
+    /// A snapshot file is empty.
     #[error("snap: empty snapshot")]
     EmptySnapshot,
-    /// A snapshot file whose bytes are not those that were written.
+    /// A snapshot file fails its checksum.
     #[error("snap: crc mismatch")]
     SnapshotCrcMismatch,
-    /// The db file that belongs to a snapshot is not there.
+    /// A snapshot's db file is missing.
     #[error("snap: snapshot file doesn't exist")]
     NoDbSnapshot,
-    /// A v2 store document that can't be understood.
+    /// The v2 store can't be parsed.
     #[error("the v2 store in a snapshot can't be read: {0}")]
     V2Store(String),
 }

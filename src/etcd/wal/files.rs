@@ -1,4 +1,4 @@
-//! Files as the log wants them: locked, preallocated, synced.
+//! File helpers for locking, preallocation and syncing.
 
 use std::{
     fs::{File, OpenOptions},
@@ -14,7 +14,7 @@ use nix::{
 
 use crate::{Error, error::Result};
 
-/// Mode of files and directories of a member: nobody else reads them.
+/// A member's files and directories are private to their owner.
 pub(crate) const FILE_MODE: u32 = 0o600;
 pub(crate) const DIR_MODE: u32 = 0o700;
 
@@ -43,7 +43,7 @@ pub(crate) fn open_locked(path: &Path, create: bool) -> Result<File> {
     }
 }
 
-/// Makes the file this long and reserves its blocks where the file system can.
+/// Extends the file to `bytes`, reserving the blocks if the file system supports it.
 pub(crate) fn preallocate(file: &File, path: &Path, bytes: u64) -> Result<()> {
     let length = i64::try_from(bytes).unwrap_or(i64::MAX);
     match fallocate(file, FallocateFlags::empty(), 0, length) {
@@ -62,7 +62,7 @@ pub(crate) fn zero_to_end(file: &File, path: &Path, offset: u64) -> Result<()> {
     preallocate(file, path, length)
 }
 
-/// Makes names in a directory durable.
+/// Syncs a directory's entries.
 pub(crate) fn sync_dir(dir: &Path) -> Result<()> {
     File::open(dir)
         .and_then(|dir| dir.sync_all())

@@ -1,4 +1,4 @@
-//! Frames: how records lie in a segment. Pure.
+//! The framing of records in a segment. No IO.
 //!
 //! A frame is an 8-byte little-endian field, the record, and 0 to 7 zero bytes of
 //! padding. The field's low 56 bits are the record's length; if there is padding
@@ -18,9 +18,9 @@ pub(crate) const STATE: i64 = 3;
 pub(crate) const CRC: i64 = 4;
 pub(crate) const SNAPSHOT: i64 = 5;
 
-/// Bytes of the length field.
+/// Size of the length field.
 pub(crate) const FIELD_BYTES: usize = 8;
-/// What a disk writes at once; a torn write leaves whole sectors unwritten.
+/// The unit of atomic writes; a torn write leaves whole sectors unwritten.
 const SECTOR_BYTES: u64 = 512;
 
 /// Appends a frame to `out` and returns the CRC after it.
@@ -46,15 +46,15 @@ pub(crate) fn push(out: &mut Vec<u8>, crc: u32, kind: i64, data: Option<Bytes>) 
     crc
 }
 
-/// Splits a length field into the record's and the padding's bytes.
+/// Splits a length field into the record length and the padding length.
 pub(crate) fn split_field(field: u64) -> (u64, u64) {
     let record = field & !(0xff << 56);
     let padding = if field >> 63 == 1 { field >> 56 & 7 } else { 0 };
     (record, padding)
 }
 
-/// Where the records of a segment lie in its bytes, up to the end of what was written or the
-/// first frame that is not whole. What the records hold is not looked at.
+/// Returns the byte ranges of a segment's records, stopping at unwritten space or an incomplete
+/// frame. The records aren't decoded.
 pub fn records(segment: &[u8]) -> Vec<Range<usize>> {
     let mut found = Vec::new();
     let mut at = 0;
@@ -62,7 +62,7 @@ pub fn records(segment: &[u8]) -> Vec<Range<usize>> {
         let (record, padding) = split_field(u64::from_le_bytes(*field));
         let start = at + FIELD_BYTES;
         let left = (segment.len() - start) as u64;
-        // Zeros are space that was prepared and not written yet.
+        // Zeros are preallocated space.
         if record == 0 || record + padding > left {
             break;
         }
@@ -72,8 +72,8 @@ pub fn records(segment: &[u8]) -> Vec<Range<usize>> {
     found
 }
 
-/// True if some sector that holds a part of the frame's body, which begins at
-/// `offset` of the file, has nothing but zeros in that part.
+/// Detects a torn write: true if the part of `body` in any one sector is all zeros. `offset` is the
+/// body's position in the file.
 pub(crate) fn is_torn(body: &[u8], offset: u64) -> bool {
     let mut at = 0;
     while at < body.len() {

@@ -7,9 +7,9 @@
 //!   `raftpb.Snapshot` whose data is etcd's v2 store as JSON ([`v2store`]).
 //!   [`Snapshotter`] saves and loads them, and the `<index>.snap.db` files beside them.
 //!
-//! Both formats are those of etcd 3.5.16 (`server/wal`, `server/etcdserver/api/snap`),
-//! readable and writable both ways. This crate takes no raft decisions and says
-//! nothing on a terminal; what it did is in its return values.
+//! Both formats are interchangeable with etcd 3.5.16's (`server/wal`,
+//! `server/etcdserver/api/snap`). This crate has no raft logic and does no logging; it reports
+//! through return values.
 
 #![forbid(unsafe_code)]
 

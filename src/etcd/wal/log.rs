@@ -24,15 +24,15 @@ use crate::{
     segments,
 };
 
-/// Size that a segment is preallocated to and after which the next one begins.
+/// The size at which segments are preallocated and rotated.
 pub const SEGMENT_BYTES: u64 = 64 * 1000 * 1000;
-/// Records without a sync are handed to the kernel when they come to so much.
+/// Records that need no sync are buffered up to this size.
 const FLUSH_BYTES: usize = 128 * 1024;
 
-/// How a log is written.
+/// Options for writing a log.
 #[derive(Clone, Copy, Debug)]
 pub struct Options {
-    /// Bytes after which a new segment begins; [`SEGMENT_BYTES`] unless a test says otherwise.
+    /// The size at which segments are rotated; [`SEGMENT_BYTES`] except in tests.
     pub segment_bytes: u64,
     /// False skips every fsync (`--unsafe-no-fsync`): a power cut then loses data.
     pub sync: bool,
@@ -47,7 +47,7 @@ impl Default for Options {
     }
 }
 
-/// A log open for appending. One at a time: its segments are locked.
+/// A log open for appending. Its segments are locked against other writers.
 #[derive(Debug)]
 pub struct Wal {
     dir: PathBuf,
@@ -65,8 +65,8 @@ pub struct Wal {
 }
 
 impl Wal {
-    /// Makes a new log whose every segment begins with `metadata`
-    /// (etcd: `etcdserverpb.Metadata`). It appears at `dir` all at once.
+    /// Atomically creates a log at `dir`. Every segment starts with `metadata` (in etcd, an
+    /// `etcdserverpb.Metadata`).
     pub fn create(dir: &Path, metadata: impl Into<Bytes>) -> Result<Self> {
         Self::create_with(dir, metadata.into(), Options::default())
     }
@@ -160,7 +160,7 @@ impl Wal {
         Ok((wal, contents))
     }
 
-    /// [`Wal::open_with`], but a torn tail is mended first; true if it was.
+    /// Like [`Wal::open_with`], but first repairs a torn tail. The flag is true if it did.
     pub fn open_repairing(
         dir: &Path,
         from: &Snapshot,
@@ -182,16 +182,15 @@ impl Wal {
         &self.metadata
     }
 
-    /// Appends entries and the hard state (an empty one, all zeros, is left out). When
-    /// this returns they are on the disk, unless only the commit index has changed:
-    /// losing that is harmless, so it waits for the next sync.
+    /// Appends entries and the hard state (unless it is all zeros), and syncs. If only the commit
+    /// index changed, the sync is deferred, because losing that is harmless.
     pub fn save(&mut self, state: &HardState, entries: &[Entry]) -> Result<()> {
         let must_sync = self.append(state, entries);
         self.settle(must_sync)
     }
 
-    /// The first half of [`Wal::save`]: nothing is written yet. True if it must be on
-    /// the disk before anyone is told. Several appends may share one [`Wal::settle`].
+    /// The first half of [`Wal::save`]: buffers the records. Returns true if they must be synced
+    /// before being acknowledged. Several appends may share one [`Wal::settle`].
     pub fn append(&mut self, state: &HardState, entries: &[Entry]) -> bool {
         let empty_state = *state == HardState::default();
         let must_sync = !entries.is_empty()
@@ -225,14 +224,14 @@ impl Wal {
         }
     }
 
-    /// Appends a snapshot record; on the disk when this returns.
+    /// Appends a snapshot record and syncs.
     pub fn save_snapshot(&mut self, snapshot: &Snapshot) -> Result<()> {
         self.push(SNAPSHOT, Some(snapshot.encode_to_vec().into()));
         self.last_index = self.last_index.max(snapshot.index);
         self.sync()
     }
 
-    /// Puts everything appended on the disk.
+    /// Flushes and syncs all appended records.
     pub fn sync(&mut self) -> Result<()> {
         self.flush()?;
         if self.options.sync {
@@ -243,8 +242,8 @@ impl Wal {
         Ok(())
     }
 
-    /// Lets go of the locks of segments that hold nothing from `index` on, save the
-    /// newest of them. What is not locked may be purged.
+    /// Unlocks the segments that only hold entries before `index`, except the newest of them.
+    /// Unlocked segments can be purged.
     pub fn release_to(&mut self, index: u64) {
         let keep_from = match self
             .held
@@ -257,8 +256,7 @@ impl Wal {
         self.held.drain(..keep_from);
     }
 
-    /// Removes the oldest segments beyond the newest `keep` (0 removes none) that are
-    /// no longer locked. The names of those removed.
+    /// Removes unlocked segments older than the newest `keep` (0 keeps all). Returns their names.
     pub fn purge(&self, keep: usize) -> Result<Vec<String>> {
         if keep == 0 {
             return Ok(Vec::new());
@@ -313,8 +311,8 @@ impl Wal {
         Ok(())
     }
 
-    /// Ends the segment and begins the next. The new one is written and synced under
-    /// another name first: a reader sees it whole or not at all.
+    /// Rotates to a new segment. It is written and synced under a temporary name first, so readers
+    /// never see a partial one.
     fn cut(&mut self) -> Result<()> {
         self.flush()?;
         let (segment, file) = self.tail();

@@ -1,10 +1,10 @@
-//! Names of segments.
+//! Segment file names.
 
 use std::path::Path;
 
 use crate::{Error, error::Result};
 
-/// One segment, as its file name tells.
+/// A parsed segment file name.
 #[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub struct Segment {
     /// Position in the sequence of segments, from 0.
@@ -34,7 +34,7 @@ impl Segment {
     }
 }
 
-/// The segments in a directory in their order; files with other names are passed over.
+/// Lists a directory's segments in order, ignoring other files.
 pub fn segments(dir: &Path) -> Result<Vec<Segment>> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(dir).map_err(Error::io("read the directory", dir))? {
@@ -48,7 +48,7 @@ pub fn segments(dir: &Path) -> Result<Vec<Segment>> {
     Ok(found)
 }
 
-/// The segments from the one on that may hold the entry after `index`.
+/// The segments starting with the one that may hold the entry after `index`.
 pub(crate) fn from_index(all: &[Segment], index: u64) -> Result<&[Segment]> {
     let at = all
         .iter()

@@ -23,7 +23,7 @@ use crate::{
     segments,
 };
 
-/// What a log holds from a snapshot on.
+/// A log's contents after a snapshot.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Contents {
     /// The metadata record (`etcdserverpb.Metadata`), empty if there was none.
@@ -216,7 +216,7 @@ fn read_up_to(reader: &mut impl Read, mut buffer: &mut [u8]) -> std::io::Result<
     Ok(total)
 }
 
-/// Reads everything that the decoder still has. `Err` comes with what was read.
+/// Reads the remaining records. On error, also returns what was read so far.
 pub(crate) fn read(decoder: &mut Decoder, from: &Snapshot) -> (Contents, Result<()>) {
     let mut contents = Contents::default();
     let mut matched = false;
@@ -300,9 +300,9 @@ pub fn exists(dir: &Path) -> bool {
     })
 }
 
-/// Reads a log that may be in use, from a snapshot on (`Snapshot::default()` is the
-/// beginning). Takes no lock and changes nothing. A torn tail ends the reading
-/// quietly; every other damage is an error.
+/// Reads a log starting at a snapshot (`Snapshot::default()` is the beginning). Takes no lock and
+/// writes nothing, so the log may be in use. A torn tail is ignored; any other corruption is an
+/// error.
 pub fn read_all(dir: &Path, from: &Snapshot) -> Result<Contents> {
     let all = segments(dir)?;
     let mut decoder = Decoder::new(dir, from_index(&all, from.index)?)?;
@@ -313,8 +313,8 @@ pub fn read_all(dir: &Path, from: &Snapshot) -> Result<Contents> {
     }
 }
 
-/// The snapshot records that are not newer than the last hard state's commit: only
-/// these may be started from. In the order in which they were written.
+/// Returns the snapshot records at or below the last commit index, in log order. Only these are
+/// safe to restart from.
 pub fn valid_snapshot_entries(dir: &Path) -> Result<Vec<Snapshot>> {
     let mut decoder = Decoder::new(dir, &segments(dir)?)?;
     let mut found = Vec::new();
@@ -341,14 +341,13 @@ pub fn valid_snapshot_entries(dir: &Path) -> Result<Vec<Snapshot>> {
     Ok(found)
 }
 
-/// Reads through a log without keeping its entries; the last hard state.
+/// Verifies a log without retaining its entries, and returns the last hard state.
 pub fn verify(dir: &Path, from: &Snapshot) -> Result<HardState> {
     read_all(dir, from).map(|contents| contents.hard_state)
 }
 
-/// Mends the torn tail of the last segment: keeps a copy of it with `.broken` added
-/// to its name and cuts the segment after its last good record. Nothing happens if
-/// the tail is whole. Damage of any other kind is refused.
+/// Repairs a torn tail: copies the last segment to `<name>.broken`, then truncates it after the
+/// last good record. Does nothing to an intact log, and fails on any other corruption.
 pub fn repair(dir: &Path) -> Result<Option<PathBuf>> {
     let all = segments(dir)?;
     let Some(last) = all.last() else {

@@ -38,7 +38,7 @@ impl Snapshotter {
         }
     }
 
-    /// The same, but without fsync if `sync` is false (`--unsafe-no-fsync`).
+    /// Like [`Snapshotter::new`], but without fsync if `sync` is false (`--unsafe-no-fsync`).
     pub fn with_sync(dir: &Path, sync: bool) -> Self {
         Self {
             dir: dir.to_owned(),
@@ -51,9 +51,9 @@ impl Snapshotter {
         &self.dir
     }
 
-    /// Writes a snapshot file; it is on the disk when this returns. An empty snapshot
-    /// (index 0) is not written. Save it before the record in the log: a file
-    /// without a record is ignored, a record without a file is not.
+    /// Writes a snapshot file and syncs it. An empty snapshot (index 0) is not written. Save it
+    /// before the record in the log: a file without a record is ignored, a record without a file is
+    /// not.
     pub fn save(&self, snapshot: &raftpb::Snapshot) -> Result<()> {
         let metadata = &snapshot.metadata;
         if metadata.index == 0 {
@@ -67,7 +67,7 @@ impl Snapshotter {
         let path = self.dir.join(file_name(metadata.term, metadata.index));
         let written = self.write(&path, &envelope.encode_to_vec());
         if written.is_err() {
-            // Half a file would be set aside as broken at the next start; nobody needs it.
+            // Don't leave a partial file to be flagged as broken on the next start.
             let _ = fs::remove_file(&path);
         }
         written
@@ -78,7 +78,7 @@ impl Snapshotter {
             .write(true)
             .create(true)
             .truncate(true)
-            // As the reference; the directory around it is closed to others.
+            // Same mode as etcd. The directory itself is private.
             .mode(0o666)
             .open(path)
             .map_err(Error::io("create", path))?;
@@ -90,13 +90,12 @@ impl Snapshotter {
         Ok(())
     }
 
-    /// The newest snapshot that can be read. Files that can't be read get `.broken`
-    /// added to their name.
+    /// Loads the newest readable snapshot. Unreadable files are renamed to `<name>.broken`.
     pub fn load(&self) -> Result<raftpb::Snapshot> {
         self.load_matching(|_| true)
     }
 
-    /// The newest snapshot that can be read and that the log has a record of (see
+    /// Loads the newest readable snapshot that is recorded in the log (see
     /// [`crate::valid_snapshot_entries`]).
     pub fn load_newest_available(&self, known: &[walpb::Snapshot]) -> Result<raftpb::Snapshot> {
         self.load_matching(|metadata| {
@@ -241,7 +240,7 @@ fn file_name(term: u64, index: u64) -> String {
     format!("{term:016x}-{index:016x}{SUFFIX}")
 }
 
-/// A db file being received. Dropped before [`IncomingDb::finish`] it is removed.
+/// A db file being received. It is removed if dropped before [`IncomingDb::finish`].
 #[derive(Debug)]
 pub struct IncomingDb {
     file: File,
@@ -256,7 +255,7 @@ impl IncomingDb {
         self.file.write_all(bytes)
     }
 
-    /// Syncs the file and gives it its name.
+    /// Syncs the file and renames it into place.
     pub fn finish(mut self) -> io::Result<PathBuf> {
         if self.sync {
             self.file.sync_all()?;

@@ -1,9 +1,9 @@
 //! The v2 store that a raft snapshot of etcd 3.5 carries as its data.
 //!
-//! Nothing is kept in the v2 store any more but the membership and the cluster
-//! version. From them 3.5 knows its members at a restart, so it refuses to
-//! start from a snapshot without such a document. [`document`] makes one, [`parse`] reads one
-//! (shape: etcd 3.5.16, `server/etcdserver/api/v2store`, `membership/storev2.go`).
+//! The v2 store normally holds only the membership and the cluster version. etcd 3.5 recovers its
+//! members from it on restart, so it refuses to start from a snapshot without such a document.
+//! [`document`] builds one, [`parse`] reads one (format: etcd 3.5.16,
+//! `server/etcdserver/api/v2store`, `membership/storev2.go`).
 
 use std::collections::BTreeMap;
 
@@ -11,13 +11,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Error, error::Result};
 
-/// A member as the v2 store knows it.
+/// A member as recorded in the v2 store.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Member {
     pub id: u64,
     pub peer_urls: Vec<String>,
     pub is_learner: bool,
-    /// Empty as long as the member has not published itself.
+    /// Empty until the member has published its attributes.
     pub name: String,
     pub client_urls: Vec<String>,
 }
@@ -50,7 +50,7 @@ struct Node {
     children: Option<BTreeMap<String, Node>>,
 }
 
-/// Keeps the store's own count of changes while nodes are made.
+/// Tracks the store's index while creating nodes.
 struct Builder {
     index: u64,
 }
@@ -132,7 +132,7 @@ struct EventHistory {
 #[derive(Serialize)]
 #[serde(rename_all = "PascalCase")]
 struct Queue {
-    /// A ring that Go writes into by position, so it has to be there in full.
+    /// A ring buffer that Go indexes directly, so it must have its full length.
     events: Vec<Option<()>>,
     size: u64,
     front: u64,
@@ -161,8 +161,8 @@ struct Stats {
     watchers: u64,
 }
 
-/// The document for these members, members that were removed, and cluster version
-/// ("3.5.0"; `None` while it is not decided).
+/// Builds the document from the members, the removed members and the cluster version (e.g. "3.5.0";
+/// `None` if not decided yet).
 pub fn document(members: &[Member], removed: &[u64], version: Option<&str>) -> Vec<u8> {
     const EVENTS: usize = 1000;
     let mut builder = Builder { index: 0 };
@@ -214,13 +214,13 @@ pub fn document(members: &[Member], removed: &[u64], version: Option<&str>) -> V
     json(&document).into_bytes()
 }
 
-/// What [`parse`] finds.
+/// The membership returned by [`parse`].
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Cluster {
     pub members: Vec<Member>,
     /// Ids of members that were removed.
     pub removed: Vec<u64>,
-    /// "3.5.0"; `None` while it was not decided.
+    /// E.g. "3.5.0"; `None` if not decided yet.
     pub version: Option<String>,
 }
 
@@ -259,7 +259,7 @@ struct ReadAttributes {
     is_learner: bool,
 }
 
-/// Reads the membership out of a document; an empty one holds nothing.
+/// Parses the membership. An empty document yields an empty cluster.
 pub fn parse(document: &[u8]) -> Result<Cluster> {
     let mut found = Cluster::default();
     if document.is_empty() {

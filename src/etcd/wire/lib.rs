@@ -1,11 +1,10 @@
-//! Protobuf of etcd's APIs and records, generated at build time from our own
-//! `.proto` text in `proto/`.
+//! Protobuf types for etcd's APIs and on-disk records, generated at build time from our own
+//! definitions in `proto/`.
 //!
-//! Source of numbers and names: etcd 3.5.16 (`api/`, `raft/raftpb`,
-//! `server/wal/walpb`, `server/lease/leasepb`). Two habits of the reference are
-//! kept because they are visible on disk and on the wire: fields that Go's
-//! generated code always writes are proto2 `required` fields here, and every
-//! `bytes` field is [`bytes::Bytes`], so that a decoded message shares its buffer.
+//! Field numbers and names follow etcd 3.5.16 (`api/`, `raft/raftpb`, `server/wal/walpb`,
+//! `server/lease/leasepb`). Fields that Go's generated code always writes are proto2 `required`
+//! fields here, so that the encodings match. Every `bytes` field is [`bytes::Bytes`], so that a
+//! decoded message shares its buffer.
 //!
 //! This crate holds no logic: types only.
 

@@ -1,5 +1,5 @@
-//! Timings of the engine, printed: `cargo bench -p kubedrill-bolt [-- MIB]`
-//! with the size of the large file in MiB (256 unless given).
+//! Prints timings of the storage engine. Run `cargo bench -p kubedrill-bolt [-- MIB]`, where `MIB`
+//! is the size of the large file (default 256).
 
 use std::path::Path;
 use std::time::{Duration, Instant};
