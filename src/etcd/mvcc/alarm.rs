@@ -1,4 +1,4 @@
-//! Alarms (`api/v3alarm/alarms.go`), and what they forbid (`etcdserver/apply.go`,
+//! Alarms (`api/v3alarm/alarms.go`) and the requests they block (`etcdserver/apply.go`,
 //! `etcdserver/corrupt.go`).
 
 use std::collections::BTreeSet;
@@ -8,22 +8,22 @@ use wire::etcdserverpb as pb;
 
 use crate::{Error, Result};
 
-/// What requests are let through.
+/// Which requests the active alarms allow.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Mode {
-    /// All.
+    /// All requests.
     #[default]
     Open,
-    /// None that makes the database grow.
+    /// Only requests that don't grow the database.
     Capped,
-    /// None that touches keys or leases.
+    /// Only requests that don't touch keys or leases.
     Corrupt,
 }
 
-/// The alarms that are raised.
+/// The active alarms.
 #[derive(Debug, Default)]
 pub(crate) struct Alarms {
-    /// Kind and member.
+    /// Pairs of alarm type and member ID.
     raised: BTreeSet<(i32, u64)>,
     pub mode: Mode,
 }
@@ -32,7 +32,7 @@ pub(crate) struct Alarms {
 pub(crate) type Change = Option<(Vec<u8>, bool)>;
 
 impl Alarms {
-    /// Takes a stored alarm over.
+    /// Loads a stored alarm.
     pub(crate) fn restore(&mut self, record: &[u8]) -> Result<()> {
         let alarm = pb::AlarmMember::decode(record).map_err(|e| {
             Error::Damaged(format!(
@@ -50,7 +50,7 @@ impl Alarms {
         Ok(())
     }
 
-    /// Alarms of a kind (`None`: of all), by kind and member.
+    /// The alarms of one type (`None` for all), sorted by type and member.
     pub(crate) fn of(&self, kind: pb::AlarmType) -> Vec<pb::AlarmMember> {
         self.raised
             .iter()
@@ -62,7 +62,7 @@ impl Alarms {
             .collect()
     }
 
-    /// Carries a request out.
+    /// Applies an alarm request.
     pub(crate) fn apply(&mut self, request: &pb::AlarmRequest) -> (pb::AlarmResponse, Change) {
         use pb::alarm_request::AlarmAction;
         let kind = request.alarm();

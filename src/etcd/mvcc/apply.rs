@@ -1,4 +1,4 @@
-//! Applying the log (`etcdserver/apply.go`, `apply_v2.go`, `server.go`).
+//! Applies committed log entries (`etcdserver/apply.go`, `apply_v2.go`, `server.go`).
 
 use std::sync::Arc;
 
@@ -21,9 +21,8 @@ use crate::{
 const DEFAULT_BATCH: usize = 10_000;
 
 impl Store {
-    /// Applies an entry. One at or below the consistent index changes only what is
-    /// rebuilt from the log (members, cluster version, downgrade) and answers
-    /// [`Response::None`].
+    /// Applies an entry. An entry at or below the consistent index changes only what is rebuilt
+    /// from the log (members, cluster version, downgrade) and returns [`Response::None`].
     pub fn apply(
         &self,
         index: u64,
@@ -58,13 +57,13 @@ impl Store {
         };
         let compacted = matches!(response, Ok(Response::Compaction(_)));
         if compacted {
-            // The compaction must be known to a member that starts again.
+            // The scheduled compaction must survive a restart.
             if let Err(error) = self.commit() {
                 response = Err(error);
             }
         }
         if response.is_ok() && !fits {
-            // It is applied all the same: members may differ in size, not in content.
+            // The entry is still applied: members may differ in size, but not in content.
             response = Err(Error::NoSpace);
         }
         let mut applied = self.applied(response);
@@ -165,8 +164,8 @@ impl Store {
         ))
     }
 
-    /// What the one who asks may not do. Unlike 3.5.16, where a raised alarm takes the
-    /// place of this check until the member starts again, both hold at all times.
+    /// Checks the caller's permissions. In etcd 3.5.16, raising an alarm disables this check until
+    /// the member restarts; here both checks always apply.
     fn check_permission(&self, state: &State, request: &pb::InternalRaftRequest) -> Result<()> {
         let auth = &state.auth;
         if !auth.enabled {
@@ -191,7 +190,7 @@ impl Store {
         }
     }
 
-    /// What the alarms forbid.
+    /// Rejects requests that an active alarm blocks.
     fn check_alarms(&self, request: &pb::InternalRaftRequest) -> Result<()> {
         let mode = self.alarms.lock().mode;
         let grows = request.put.is_some()
@@ -213,7 +212,7 @@ impl Store {
         }
     }
 
-    /// Runs a write transaction, makes it visible and tells the watches.
+    /// Runs a write transaction, makes it visible and notifies the watches.
     fn write<T>(
         &self,
         state: &mut State,
@@ -277,15 +276,14 @@ impl Store {
             .gathering
             .put(bucket::META, bucket::SCHEDULED_COMPACT, &key);
         self.compactions.lock().schedule(revision, before);
-        // For its answer, 3.5.16 looks at a key to learn the revision.
+        // etcd 3.5.16 reads a key to get the response's revision, which counts as a range.
         self.tally.range();
         Ok(Response::Compaction(pb::CompactionResponse {
             header: header(state.revision),
         }))
     }
 
-    /// Notes an entry that changes nothing: an empty one, or a configuration change that was
-    /// refused.
+    /// Advances past a no-op entry: an empty one, or a rejected configuration change.
     pub fn advance(&self, index: u64, term: u64) {
         let mut state = self.state.write();
         if index > state.position.0 {
@@ -338,14 +336,14 @@ impl Store {
         Ok(())
     }
 
-    /// Checks a configuration change against the members. If it fails, raft must be
-    /// told to drop the change, and [`Store::advance`] notes the entry.
+    /// Checks a configuration change against the members. If it fails, raft must be told to drop
+    /// the change, and [`Store::advance`] skips the entry.
     pub fn validate_conf_change(&self, change: &ConfChange) -> Result<()> {
         self.v2_note_validation();
         self.cluster.lock().membership.validate(change)
     }
 
-    /// Applies a valid configuration change; `conf_state` is what raft made of it.
+    /// Applies a valid configuration change; `conf_state` is raft's resulting configuration.
     pub fn apply_conf_change(
         &self,
         index: u64,
@@ -395,9 +393,8 @@ impl Store {
         self.cluster.lock().conf_state = Some(conf_state.clone());
     }
 
-    /// Writes the members in memory over those in the database, where removed ids are
-    /// forgotten, as etcd does (force-new-cluster, restore of a snapshot). Reaches the
-    /// disk with the next commit.
+    /// Overwrites the stored members with the in-memory ones and clears the stored removed IDs, as
+    /// etcd does for force-new-cluster and snapshot restore. Persisted by the next commit.
     pub fn push_membership(&self) {
         let mut state = self.state.write();
         let batch = &mut state.view.gathering;
@@ -416,14 +413,14 @@ impl Store {
         }
     }
 
-    /// Sets the consistent index and term, backwards too: a restored snapshot begins
-    /// a log of its own. Reaches the disk with the next commit.
+    /// Sets the consistent index and term. They may move backwards, because a restored snapshot
+    /// starts a new log. Persisted by the next commit.
     pub fn set_position(&self, index: u64, term: u64) {
         self.state.write().position = (index, term);
     }
 }
 
-/// Who asks, by the header of an entry; nobody if it has none.
+/// The caller's identity from the entry's header; anonymous if there is no header.
 fn who(request: &pb::InternalRaftRequest) -> AuthInfo {
     let header = request.header.as_ref();
     header.map_or_else(AuthInfo::default, |header| AuthInfo {
@@ -445,7 +442,7 @@ fn apply_auth(
     state.auth.apply(&mut state.view.gathering, &entry)
 }
 
-/// A change of the cluster's facts other than its configuration.
+/// A change to cluster metadata other than the raft configuration.
 pub(crate) enum Change<'a> {
     Version(&'a str),
     Downgrade(Downgrade),

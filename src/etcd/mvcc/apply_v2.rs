@@ -1,8 +1,8 @@
-//! Entries of the v2 API, and what the v2 store keeps of the members
-//! (`etcdserver/apply_v2.go`, `membership/storev2.go`, 3.5.16).
+//! Applies v2 API entries and mirrors the membership into the v2 store (`etcdserver/apply_v2.go`,
+//! `membership/storev2.go`, 3.5.16).
 //!
-//! The v2 store is not in the database: every entry after the raft snapshot is applied to
-//! it again at a restart, those too that the database has seen.
+//! The v2 store isn't in the database, so a restart replays every entry after the raft snapshot
+//! into it, including those at or below the consistent index.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use crate::v2::{self, CLUSTER_PREFIX, Expiry, Nanos};
 use crate::{ConfChanged, Error, Member, Membership, Response, Result, Store, Wake};
 
 impl Store {
-    /// Applies a request of the v2 API. `now` only shows in how long keys have left.
+    /// Applies a v2 request. `now` only affects the reported TTLs.
     pub fn apply_v2(
         &self,
         index: u64,
@@ -33,7 +33,7 @@ impl Store {
                 Response::None
             }
             "PUT" | "POST" | "DELETE" | "QGET" => Response::V2(self.change_v2(request, now)),
-            // No release writes others.
+            // No etcd release writes other methods.
             _ => Response::None,
         };
         self.advance(index, term);
@@ -66,7 +66,7 @@ impl Store {
         }
     }
 
-    /// What is at a path of the v2 store, as this member knows it.
+    /// Reads a path from the local v2 store.
     pub fn v2_get(
         &self,
         path: &str,
@@ -88,12 +88,12 @@ impl Store {
         self.v2.lock().watch(path, recursive, stream, since, wake)
     }
 
-    /// How requests to the v2 store went.
+    /// The v2 store's operation counters.
     pub fn v2_stats(&self) -> v2::Stats {
         self.v2.lock().current_stats()
     }
 
-    /// Whether keys of the v2 store wait for the leader to say how late it is.
+    /// Whether any v2 keys have a TTL, in which case the leader must propose SYNC entries.
     pub fn v2_has_expiring(&self) -> bool {
         self.v2.lock().has_expiring()
     }
@@ -108,13 +108,13 @@ impl Store {
         self.v2.lock().save()
     }
 
-    /// Takes the v2 store out of the data of a raft snapshot.
+    /// Restores the v2 store from a raft snapshot's data.
     pub fn v2_recover(&self, document: &[u8]) -> Result<(), String> {
         self.v2.lock().recover(document)
     }
 
-    /// Counts the two reads of the members with which the reference checks a
-    /// configuration change; the counts are a part of the stored v2 store.
+    /// Counts the two reads that etcd makes to validate a configuration change, because the
+    /// counters are persisted with the v2 store.
     pub(crate) fn v2_note_validation(&self) {
         let mut store = self.v2.lock();
         // Without members it does not look for removed ones.
@@ -136,21 +136,20 @@ impl Store {
     }
 
     fn v2_put(&self, path: &str, value: &str) {
-        // Nobody but this file writes below the prefix, so nothing can be in the way.
+        // Only this module writes under the prefix, so there can't be a conflict.
         let _ = self
             .v2
             .lock()
             .set(path, (false, value), Expiry::default(), 0);
     }
 
-    /// Does to the v2 store what a configuration change did to the members.
+    /// Mirrors a configuration change into the v2 store.
     pub(crate) fn v2_follow(&self, changed: &ConfChanged, members: &Membership) {
         let path = |id: u64| format!("{CLUSTER_PREFIX}/members/{id:x}");
         let raft_path = |id: u64| path(id) + "/raftAttributes";
         let never = Expiry::default();
         let mut store = self.v2.lock();
-        // A snapshot may tell already what the entry says; then these refuse, and the
-        // reference too goes on.
+        // The snapshot may already include this change. Like etcd, ignore the resulting errors.
         match changed {
             ConfChanged::Added(member) => {
                 let value = member_to_parts(member).0;
@@ -171,8 +170,8 @@ impl Store {
     }
 }
 
-/// The change of a member's attributes or of the cluster version that a request is; 3.5
-/// still writes these as v2 requests.
+/// Extracts an update to a member's attributes or the cluster version. etcd 3.5 still writes these
+/// as v2 requests.
 fn cluster_change(index: u64, request: &pb::Request) -> Result<Option<Change<'_>>> {
     let plain =
         request.prev_exist.is_none() && request.prev_index == 0 && request.prev_value.is_empty();

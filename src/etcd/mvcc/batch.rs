@@ -1,5 +1,5 @@
-//! Writes that are applied and not yet in the database. The log makes them
-//! durable; the batch makes them cheap: one commit for thousands.
+//! Writes that have been applied but not yet committed to the database. The WAL already makes them
+//! durable, so thousands can share one commit.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use crate::bucket;
 use crate::membership::conf_state_to_json;
 use crate::revision::Rev;
 
-/// A change of the bucket `key`.
+/// A change to the `key` bucket.
 #[derive(Clone, Debug)]
 struct Change {
     rev: Rev,
@@ -18,18 +18,18 @@ struct Change {
     value: Bytes,
 }
 
-/// A change of another bucket; `None` deletes.
+/// Changes to the other buckets; `None` is a deletion.
 type Other = BTreeMap<(&'static [u8], Vec<u8>), Option<Vec<u8>>>;
 
 /// The writes of one commit.
 #[derive(Debug, Default)]
 pub(crate) struct Batch {
-    /// In order of revisions, which is how they are made.
+    /// In revision order.
     changes: Vec<Change>,
     other: Other,
     /// The configuration, if it changed.
     pub conf_state: Option<ConfState>,
-    /// Index and term of the last entry that is in it.
+    /// The index and term of the batch's last entry.
     pub position: (u64, u64),
 }
 
@@ -56,7 +56,7 @@ impl Batch {
         self.other.insert((bucket, key.to_vec()), None);
     }
 
-    /// The value of a put that is in it.
+    /// The value put at `rev`, if it is in this batch.
     pub(crate) fn get(&self, rev: Rev) -> Option<&Bytes> {
         if self.changes.first()?.rev > rev {
             return None;
@@ -72,8 +72,8 @@ impl Batch {
             .map(|c| (c.rev, c.tombstone, c.value.clone()))
     }
 
-    /// Calls `f` with the changes from main revision `from` on while `more`,
-    /// which `f` sets.
+    /// Calls `f` for each change from main revision `from` onwards. Stores the result in `more` and
+    /// stops when it is false.
     pub(crate) fn each_from(
         &self,
         from: i64,

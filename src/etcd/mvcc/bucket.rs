@@ -12,7 +12,7 @@ pub(crate) const AUTH: &[u8] = b"auth";
 pub(crate) const AUTH_USERS: &[u8] = b"authUsers";
 pub(crate) const AUTH_ROLES: &[u8] = b"authRoles";
 
-/// What a member makes when it starts.
+/// The buckets that a member creates on startup.
 pub(crate) const ALL: [&[u8]; 10] = [
     KEY,
     META,
@@ -41,8 +41,7 @@ pub(crate) const DOWNGRADE: &[u8] = b"downgrade";
 pub(crate) const AUTH_REVISION: &[u8] = b"authRevision";
 pub(crate) const AUTH_ENABLED: &[u8] = b"authEnabled";
 
-/// How full the pages of `key` are left: its keys only ever grow
-/// (`mvcc/backend/batch_tx.go`).
+/// Fill factor of the append-only `key` bucket (`mvcc/backend/batch_tx.go`).
 pub(crate) const KEY_FILL: f64 = 0.9;
 
 /// What a removed member's key in `members_removed` holds.

@@ -1,4 +1,4 @@
-//! The checks that requests pass before they are proposed (`api/v3rpc/key.go`).
+//! Validates requests before they are proposed (`api/v3rpc/key.go`).
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,8 @@ pub fn check_range_request(request: &pb::RangeRequest) -> Result<()> {
     need_key(&request.key)
 }
 
-/// A put needs a key, and no value or lease that it says to ignore.
+/// A put requires a key, and can't combine a value with `ignore_value` or a lease with
+/// `ignore_lease`.
 pub fn check_put_request(request: &pb::PutRequest) -> Result<()> {
     need_key(&request.key)?;
     if request.ignore_value && !request.value.is_empty() {
@@ -37,9 +38,8 @@ fn need_key(key: &[u8]) -> Result<()> {
     }
 }
 
-/// A transaction may hold `max_ops` operations (`--max-txn-ops`, etcd's default
-/// is 128), those of transactions within counted per path, and may not change
-/// a key twice.
+/// A transaction may have at most `max_ops` operations (`--max-txn-ops`, default 128) along each
+/// path through its nested transactions, and may not change a key twice.
 pub fn check_txn_request(request: &pb::TxnRequest, max_ops: usize) -> Result<()> {
     check_ops(request, max_ops as i64)?;
     changes(&request.success)?;
@@ -83,7 +83,7 @@ impl<'a> Changes<'a> {
         self.deletes.iter().any(|span| span.contains(key))
     }
 
-    /// Adds a put that must not meet another change, unless it meets a put of `other`.
+    /// Adds a put. Fails if it overlaps another change, except for a put in `other`.
     fn add_put(&mut self, key: &'a [u8], other: Option<&Changes<'_>>) -> Result<()> {
         let excused = other.is_some_and(|other| other.puts.contains(key));
         if (self.puts.contains(key) && !excused) || self.deletes(key) {
@@ -110,7 +110,7 @@ fn changes(ops: &[pb::RequestOp]) -> Result<Changes<'_>> {
         for key in &then.puts {
             all.add_put(key, None)?;
         }
-        // Only one of both branches runs, so a key may be put in both.
+        // Only one branch runs, so both may put the same key.
         for key in &otherwise.puts {
             all.add_put(key, Some(&then))?;
         }
@@ -125,8 +125,8 @@ fn changes(ops: &[pb::RequestOp]) -> Result<Changes<'_>> {
     Ok(all)
 }
 
-/// Unlike elsewhere, the reference takes the end `\0` literally here: no key is
-/// before it, so a deletion without bound meets no put.
+/// Here etcd takes the range end `\0` literally, so an unbounded deletion never conflicts with a
+/// put.
 fn span<'a>(key: &'a [u8], range_end: &'a [u8]) -> Span<'a> {
     let end = match range_end {
         [] => End::One,

@@ -1,4 +1,4 @@
-//! Compactions that are scheduled and not carried out (`mvcc/kvstore_compaction.go`).
+//! The queue of scheduled compactions (`mvcc/kvstore_compaction.go`).
 
 use std::collections::VecDeque;
 
@@ -10,19 +10,19 @@ use crate::revision::Rev;
 /// How many hashes are remembered.
 const HASHES: usize = 10;
 
-/// A compaction on its way.
+/// An unfinished compaction.
 pub(crate) struct Job {
     pub upto: i64,
-    /// Hashes what there is between the compaction before and this one.
+    /// Hashes the revisions between the previous compaction and this one.
     pub hasher: KvHasher,
-    /// The one before had finished, so the hash covers everything.
+    /// Whether the previous compaction finished, so that the hash is complete.
     pub hash_counts: bool,
-    /// Revisions up to `upto` that stay; filled by the first phase.
+    /// Revisions up to `upto` to keep; filled by the first phase.
     pub keep: Keep,
     pub phase: Phase,
 }
 
-/// How far a compaction is.
+/// A compaction's progress.
 pub(crate) enum Phase {
     /// The index is compacted before this key.
     Index(Box<[u8]>),
@@ -30,11 +30,11 @@ pub(crate) enum Phase {
     Bucket(Rev),
 }
 
-/// All compactions that are not carried out, oldest first.
+/// The unfinished compactions, oldest first.
 #[derive(Default)]
 pub(crate) struct Compactions {
     jobs: VecDeque<Job>,
-    /// The revision of the one that is being worked on, and so is not in `jobs`.
+    /// The revision of the running compaction, which isn't in `jobs`.
     at_work: Option<i64>,
     scheduled: Option<i64>,
     finished: Option<i64>,
@@ -42,7 +42,7 @@ pub(crate) struct Compactions {
 }
 
 impl Compactions {
-    /// What a database says was scheduled and finished.
+    /// Restores the state from the scheduled and finished revisions in the database.
     pub(crate) fn restore(scheduled: Option<i64>, finished: Option<i64>) -> Compactions {
         let mut compactions = Compactions {
             finished,
@@ -59,7 +59,7 @@ impl Compactions {
         compactions
     }
 
-    /// Adds a compaction to `upto`, the one before being to `before`.
+    /// Schedules a compaction at `upto`. `before` is the previous compaction's revision.
     pub(crate) fn schedule(&mut self, upto: i64, before: i64) {
         let hash_counts = self.scheduled == self.finished;
         self.scheduled = Some(upto);
@@ -72,27 +72,27 @@ impl Compactions {
         });
     }
 
-    /// The oldest that is not carried out.
+    /// The revision of the oldest unfinished compaction.
     pub(crate) fn pending(&self) -> Option<i64> {
         let waiting = || self.jobs.front().map(|job| job.upto);
         self.at_work.or_else(waiting)
     }
 
-    /// Takes the oldest to work on it; [`Compactions::finish`] or
-    /// [`Compactions::give_back`] follows.
+    /// Takes the oldest job. Must be followed by [`Compactions::finish`] or
+    /// [`Compactions::give_back`].
     pub(crate) fn take(&mut self) -> Option<Job> {
         let job = self.jobs.pop_front();
         self.at_work = job.as_ref().map(|job| job.upto);
         job
     }
 
-    /// More is to be done on it.
+    /// Requeues an unfinished job.
     pub(crate) fn give_back(&mut self, job: Job) {
         self.at_work = None;
         self.jobs.push_front(job);
     }
 
-    /// The one that was taken is carried out.
+    /// Marks the running job as finished.
     pub(crate) fn finish(&mut self, job: &Job) {
         self.at_work = None;
         self.finished = Some(job.upto);

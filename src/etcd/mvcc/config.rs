@@ -1,4 +1,4 @@
-//! How a store is set up.
+//! The store's configuration and result types.
 
 use std::sync::Arc;
 
@@ -6,26 +6,25 @@ use wire::etcdserverpb as pb;
 
 use crate::v2;
 
-/// A point of a clock that never goes back, in milliseconds. The caller owns
-/// the clock; the store only compares.
+/// A monotonic timestamp in milliseconds. The caller owns the clock; the store only compares
+/// values.
 pub type Millis = u64;
 
-/// How a store is set up. The default is what an etcd 3.5 member uses.
+/// The store's configuration. The defaults match etcd 3.5's.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// Largest size of the database file in bytes before writes answer that the
-    /// space is exceeded. 0 means 2 GiB (etcd's default), less than 0 no limit.
+    /// The database size above which writes fail with "database space exceeded". 0 means 2 GiB
+    /// (etcd's default), and a negative value means no limit.
     pub quota_bytes: i64,
-    /// Shortest time to live of a lease in seconds; shorter requests are
-    /// raised to it. See [`crate::min_lease_ttl`].
+    /// Minimum lease TTL in seconds; shorter requests are raised to it. See
+    /// [`crate::min_lease_ttl`].
     pub min_lease_ttl: i64,
-    /// How many writes may gather before [`Applied::batch_full`] is set.
-    /// 0 means 10 000.
+    /// How many writes may accumulate before [`Applied::batch_full`] is set. 0 means 10 000.
     pub batch_limit: usize,
     /// How many revisions one [`crate::Store::compact_step`] looks at. 0 means 1000.
     pub compaction_batch: usize,
-    /// How often the remaining time of a long lease is put into the log, in
-    /// milliseconds; `None` (etcd's default) for never.
+    /// How often a long lease's remaining TTL is checkpointed to the log, in milliseconds. `None`
+    /// (etcd's default) disables checkpoints.
     pub lease_checkpoint_interval: Option<Millis>,
     /// Write the checkpoints to the database too.
     pub lease_checkpoint_persist: bool,
@@ -44,30 +43,29 @@ impl Default for Config {
     }
 }
 
-/// What became of a log entry.
+/// The result of applying a log entry.
 #[derive(Clone, Debug)]
 pub struct Applied {
-    /// The answer to whoever asked. Headers hold only the revision; the server
-    /// fills in cluster, member and term. An error with
-    /// [`crate::Error::is_fatal`] must stop the member.
+    /// The response for the client. Headers hold only the revision; the server fills in cluster,
+    /// member and term. An error with [`crate::Error::is_fatal`] must stop the member.
     pub response: crate::Result<Response>,
-    /// The database has outgrown its quota and no alarm says so yet: the server
-    /// must put the NOSPACE alarm of this member into the log.
+    /// The database exceeds its quota and no alarm is active yet. The server must propose a NOSPACE
+    /// alarm for this member.
     pub raise_nospace: bool,
-    /// So many writes have gathered that [`crate::Store::commit`] should run now.
+    /// The batch is full, so [`crate::Store::commit`] should run now.
     pub batch_full: bool,
     /// A compaction was scheduled: [`crate::Store::compact_step`] has work.
     pub compaction_scheduled: bool,
-    /// What it means for the tokens that the server keeps.
+    /// The effect on the server's auth tokens.
     pub tokens: Option<crate::TokenChange>,
 }
 
-/// The answer to a request that went through the log.
+/// The response to a request that went through the log.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub enum Response {
-    /// Requests that answer with nothing (cluster version, member attributes, …)
-    /// and entries that had been applied before.
+    /// For requests without a response (cluster version, member attributes, …) and entries that
+    /// were already applied.
     None,
     Range(pb::RangeResponse),
     Put(pb::PutResponse),
@@ -78,7 +76,7 @@ pub enum Response {
     LeaseRevoke(pb::LeaseRevokeResponse),
     LeaseCheckpoint(pb::LeaseCheckpointResponse),
     Alarm(pb::AlarmResponse),
-    /// The token is a simple one; a server with other tokens puts its own in its place.
+    /// Holds a simple token. A server that uses another token type replaces it.
     Authenticate(pb::AuthenticateResponse),
     AuthEnable(pb::AuthEnableResponse),
     AuthDisable(pb::AuthDisableResponse),
@@ -96,26 +94,26 @@ pub enum Response {
     RoleRevokePermission(pb::AuthRoleRevokePermissionResponse),
     RoleGet(pb::AuthRoleGetResponse),
     RoleList(pb::AuthRoleListResponse),
-    /// What a request of the v2 API did, or why it was refused.
+    /// The result of a v2 request.
     V2(Result<Arc<v2::Event>, v2::Error>),
 }
 
-/// How much there is of what, for metrics.
+/// Object counts, for metrics.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// Keys in the index, those that were deleted and not compacted included.
+    /// Keys in the index, including deleted ones that haven't been compacted.
     pub keys: usize,
     /// Leases.
     pub leases: usize,
-    /// Streams of watches.
+    /// Watch streams.
     pub watch_streams: usize,
     /// Watches.
     pub watches: usize,
-    /// Watches that have not seen everything yet.
+    /// Unsynced watches.
     pub lagging_watches: usize,
 }
 
-/// What [`crate::Store::hash_kv`] found.
+/// The result of [`crate::Store::hash_kv`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct KvHash {
     /// CRC32C over the revisions.

@@ -1,13 +1,13 @@
-//! What a request to the state machine can fail with.
+//! State machine errors.
 
 use std::sync::Arc;
 
 /// This crate's result type.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
-/// An error of the state machine. The texts are those that etcd's clients see
-/// (`api/v3rpc/rpctypes/error.go`, 3.5.16); [`Error::code`] gives the gRPC code
-/// that goes with each.
+/// A state machine error. The messages are those that etcd's clients see
+/// (`api/v3rpc/rpctypes/error.go`, 3.5.16); [`Error::code`] gives the gRPC code that goes with
+/// each.
 #[derive(Clone, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
@@ -35,7 +35,7 @@ pub enum Error {
     LeaseExists,
     #[error("etcdserver: too large lease TTL")]
     LeaseTtlTooLarge,
-    /// This member does not keep the leases' clocks; ask the leader.
+    /// Only the leader tracks lease expiry.
     #[error("etcdserver: not leader")]
     NotPrimary,
     #[error("etcdserver: member ID already exist")]
@@ -70,7 +70,7 @@ pub enum Error {
     RoleEmpty,
     #[error("etcdserver: authentication failed, invalid user ID or password")]
     AuthFailed,
-    /// etcd has no text for clients here and shows its own.
+    /// etcd has no client-facing message for this, and returns the internal one.
     #[error("auth: authentication failed, password was given for no password user")]
     NoPasswordUser,
     #[error("etcdserver: permission not given")]
@@ -87,16 +87,16 @@ pub enum Error {
     InvalidAuthManagement,
     #[error("etcdserver: revision of auth store is old")]
     AuthOldRevision,
-    /// A watch range that holds nothing (`mvcc/watcher.go`).
+    /// The watch range is empty (`mvcc/watcher.go`).
     #[error("mvcc: watcher range is empty")]
     WatchRangeEmpty,
-    /// The stream has a watch of that id already (`mvcc/watcher.go`).
+    /// The stream already has a watch with this ID (`mvcc/watcher.go`).
     #[error("mvcc: duplicate watch ID provided on the WatchStream")]
     WatchIdExists,
-    /// Something of etcd that is not built here; the text names it.
+    /// The named etcd feature isn't implemented.
     #[error("not supported: {0}")]
     Unsupported(String),
-    /// A log entry that does not hold what its kind demands.
+    /// A malformed log entry.
     #[error("log entry {index} can't be applied: {detail}")]
     BadEntry {
         /// Index of the entry in the log.
@@ -104,19 +104,19 @@ pub enum Error {
         /// What is wrong with it.
         detail: String,
     },
-    /// The database holds something that the keyspace never writes.
+    /// The database contains invalid data.
     #[error("{0}")]
     Damaged(String),
-    /// Maintenance could not be done; the member goes on as before.
+    /// A maintenance operation failed. The member keeps running.
     #[error("{0}")]
     Unavailable(String),
-    /// The database file failed; the member can't go on.
+    /// A fatal storage error.
     #[error("the database can't be used: {0}")]
     Backend(Arc<bolt::Error>),
 }
 
 impl Error {
-    /// The number of the gRPC code that etcd answers with.
+    /// The gRPC status code that etcd returns for this error.
     pub fn code(&self) -> i32 {
         match self {
             Error::EmptyKey

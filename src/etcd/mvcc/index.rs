@@ -1,5 +1,4 @@
-//! The index of all keys in memory (`mvcc/index.go`): which revision of which
-//! key is to be read.
+//! The in-memory key index (`mvcc/index.go`), which maps keys to their revisions.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -8,7 +7,7 @@ use crate::keep::Keep;
 use crate::key_index::{KeyIndex, Seen};
 use crate::revision::Rev;
 
-/// A set of keys, as the protocol spells it.
+/// A key or range of keys in a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Span<'a> {
     pub key: &'a [u8],
@@ -18,16 +17,17 @@ pub(crate) struct Span<'a> {
 /// Where a [`Span`] ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum End<'a> {
-    /// It is one key.
+    /// A single key.
     One,
     /// Before this key.
     Before(&'a [u8]),
-    /// It does not.
+    /// Unbounded.
     Open,
 }
 
 impl<'a> Span<'a> {
-    /// Reads `key` and `range_end` of a request: no end is one key, `\0` no bound.
+    /// Interprets a request's `key` and `range_end`. An empty end means a single key, and `\0`
+    /// means unbounded.
     pub(crate) fn new(key: &'a [u8], range_end: &'a [u8]) -> Span<'a> {
         let end = match range_end {
             [] => End::One,
@@ -74,7 +74,7 @@ impl Index {
         self.keys.get_mut(key).is_some_and(|k| k.tombstone(rev))
     }
 
-    /// Takes a stored put over. Call in order of revisions.
+    /// Loads a stored put. Must be called in revision order.
     pub(crate) fn restore_put(&mut self, key: &[u8], created: i64, rev: Rev, version: i64) {
         match self.keys.get_mut(key) {
             Some(history) => history.put(rev),
@@ -89,8 +89,7 @@ impl Index {
         self.keys.get(key)?.get(at)
     }
 
-    /// Calls `f` for each key of the span that exists at `at`, in order, until it
-    /// says false.
+    /// Calls `f` for each key of the span that exists at `at`, in order, until it returns false.
     pub(crate) fn visit(&self, span: Span<'_>, at: i64, mut f: impl FnMut(&[u8], Seen) -> bool) {
         let upper = match span.end {
             End::One => {
@@ -99,7 +98,7 @@ impl Index {
                 }
                 return;
             }
-            // A range that ends before it begins holds nothing (BTreeMap would panic).
+            // An inverted range is empty (and would make BTreeMap panic).
             End::Before(end) if end <= span.key => return,
             End::Before(end) => Bound::Excluded(end),
             End::Open => Bound::Unbounded,
@@ -116,7 +115,8 @@ impl Index {
         }
     }
 
-    /// Revisions of a span at `at`, at most `limit` (0: all), and how many keys there are.
+    /// Returns up to `limit` (0 for all) of the span's revisions as of `at`, and the total key
+    /// count.
     pub(crate) fn revisions(&self, span: Span<'_>, at: i64, limit: usize) -> (Vec<Rev>, i64) {
         let mut revs = Vec::new();
         let mut total = 0;
@@ -139,7 +139,7 @@ impl Index {
         total
     }
 
-    /// Compacts at most `limit` keys from `from` on. Returns the key to go on with.
+    /// Compacts up to `limit` keys starting at `from`. Returns the key to resume at.
     pub(crate) fn compact_part(
         &mut self,
         at: i64,

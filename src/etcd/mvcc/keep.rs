@@ -1,21 +1,21 @@
-//! The revisions up to a compaction that stay.
+//! The revisions that survive a compaction.
 
 use crate::revision::Rev;
 
-/// A set of revisions that is filled first and asked afterwards. (A sorted vector: it
-/// never stops to grow a table of millions while a lock is held.)
+/// A set of revisions that is filled first and queried afterwards. A sorted vector avoids rehashing
+/// millions of entries while a lock is held.
 #[derive(Debug, Default)]
 pub(crate) struct Keep {
     revs: Vec<Rev>,
 }
 
 impl Keep {
-    /// Adds a revision that is not in it.
+    /// Adds a revision, which must not be in the set yet.
     pub(crate) fn push(&mut self, rev: Rev) {
         self.revs.push(rev);
     }
 
-    /// It is filled.
+    /// Must be called after the last push and before any lookup.
     pub(crate) fn sort(&mut self) {
         self.revs.sort_unstable();
     }

@@ -1,17 +1,17 @@
-//! The history of one key (`mvcc/key_index.go`): generations from a put to the
-//! deletion, each with the revisions that changed the key.
+//! The history of one key (`mvcc/key_index.go`). It consists of generations, each listing the
+//! revisions from the key's creation to its deletion.
 
 use crate::keep::Keep;
 use crate::revision::Rev;
 
-/// From the put that made a key to the tombstone that ended it.
+/// A key's revisions from its creation to its tombstone.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Generation {
-    /// How many changes there were, forgotten ones included.
+    /// Number of changes, including compacted ones.
     version: i64,
     /// The first change.
     created: Rev,
-    /// The changes that are remembered, in order.
+    /// The uncompacted revisions, in order.
     revs: Vec<Rev>,
 }
 
@@ -48,7 +48,7 @@ impl Generation {
         self.version += 1;
     }
 
-    /// Place of the newest change that is not after `at`.
+    /// The index of the latest revision at or before `at`.
     fn place(&self, at: i64) -> Option<usize> {
         self.revs
             .partition_point(|rev| rev.main <= at)
@@ -63,7 +63,7 @@ impl Generation {
 }
 
 impl KeyIndex {
-    /// A key whose first known change is `modified` (when an old file is read).
+    /// A key whose first known change is `modified` (when loading a compacted database).
     pub(crate) fn restored(created: i64, modified: Rev, version: i64) -> KeyIndex {
         let last = Generation {
             version,
@@ -113,13 +113,13 @@ impl KeyIndex {
         (tombstone.main > at).then_some(generation)
     }
 
-    /// True if nothing is known of the key any more.
+    /// Whether the key has no history left.
     pub(crate) fn is_empty(&self) -> bool {
         self.ended.is_empty() && self.last.is_empty()
     }
 
-    /// The generation that is the oldest to keep at a compaction to `at`, and the
-    /// place in it of the change that stays.
+    /// For a compaction at `at`, returns the oldest generation to keep and the index of its
+    /// surviving revision.
     fn cut(&self, at: i64) -> (usize, Option<usize>) {
         let index = self
             .ended
@@ -133,8 +133,8 @@ impl KeyIndex {
         self.ended.get(index).unwrap_or(&self.last)
     }
 
-    /// Forgets what no reader at `at` or later can see; adds to `keep` the
-    /// change up to `at` that must stay.
+    /// Drops the revisions that no reader at or after `at` can see, and adds the surviving revision
+    /// at or before `at` to `keep`.
     pub(crate) fn compact(&mut self, at: i64, keep: &mut Keep) {
         let (index, place) = self.cut(at);
         let generation = self.ended.get_mut(index).unwrap_or(&mut self.last);

@@ -1,5 +1,4 @@
-//! The hashes by which members and tools compare databases (`mvcc/hash.go`,
-//! `mvcc/backend/backend.go`): CRC32C.
+//! The CRC32C hashes used to compare databases (`mvcc/hash.go`, `mvcc/backend/backend.go`).
 
 use crate::keep::Keep;
 use crate::revision::Rev;
@@ -21,8 +20,8 @@ impl KvHasher {
         }
     }
 
-    /// Adds a pair of the bucket; `keep` says which revisions up to the compaction
-    /// are to stay (they may not be deleted yet).
+    /// Hashes one record. `keep` lists the revisions that survive the compaction, since the others
+    /// may not have been deleted yet.
     pub(crate) fn add(&mut self, rev: Rev, tombstone: bool, value: &[u8], keep: &Keep) {
         if rev.main > self.upto {
             return;
@@ -30,8 +29,8 @@ impl KvHasher {
         if rev.main <= self.compacted && !keep.is_empty() && !keep.contains(rev) {
             return;
         }
-        // Older versions drop a tombstone at the compaction's revision, newer ones
-        // keep it: it counts for none.
+        // Older versions drop a tombstone at the compaction's revision, newer ones keep it, so it
+        // is never hashed.
         if rev.main == self.compacted && tombstone {
             return;
         }
@@ -51,10 +50,8 @@ impl KvHasher {
     }
 }
 
-/// CRC32C over the names, keys and values of all buckets of a file. With
-/// `skip_index` the consistent index and the term are left out (what
-/// `Maintenance.Hash` answers); without, everything counts (what `etcdutl
-/// snapshot status` prints).
+/// CRC32C over the names, keys and values of all buckets. `skip_index` excludes the consistent
+/// index and term, as `Maintenance.Hash` does; `etcdutl snapshot status` includes them.
 pub fn hash_db(db: &bolt::ReadTx, skip_index: bool) -> Result<u32> {
     let mut crc = 0;
     for name in db.root_buckets()? {

@@ -1,5 +1,5 @@
-//! Leases (`lease/lessor.go`): which exist, what hangs on them, and, on the
-//! leader, when they end.
+//! The lessor (`lease/lessor.go`): tracks leases, their attached keys and, on the leader, their
+//! expiry.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap, HashMap};
@@ -10,39 +10,39 @@ use wire::leasepb;
 
 use crate::{Config, Error, Millis, Result};
 
-/// Longest time to live in seconds.
+/// Maximum TTL in seconds.
 const MAX_TTL: i64 = 9_000_000_000;
-/// An expired lease is named again after this time if it is still there.
+/// An expired lease is reported again after this interval if it hasn't been revoked.
 const EXPIRED_RETRY: Millis = 3000;
-/// How many leases etcd revokes a second; a new leader spreads ends accordingly.
+/// Leases that etcd revokes per second. A new leader spreads out expiries to match.
 const REVOKE_RATE: usize = 1000;
 
 type Key = Arc<[u8]>;
 
-/// What became of a renewal.
+/// The result of a renewal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Renewed {
-    /// It lives on.
+    /// The lease was renewed.
     Alive {
-        /// For so many seconds more.
+        /// The new TTL in seconds.
         ttl: i64,
-        /// Its remaining time is in the log: put a checkpoint of 0 there, too.
+        /// The lease has a checkpoint, which the caller must clear by proposing a checkpoint of 0.
         clear_checkpoint: bool,
     },
-    /// Its time is over and it is about to be revoked: ask again until it is
-    /// gone or this member is no longer the leader.
+    /// The lease has expired and is about to be revoked. Retry until it is gone or this member
+    /// loses leadership.
     Expiring,
 }
 
 #[derive(Debug, Default)]
 struct Lease {
-    /// Granted seconds.
+    /// The granted TTL in seconds.
     ttl: i64,
     /// Remaining seconds at the last checkpoint; 0 for none.
     remaining_ttl: i64,
-    /// `None` on a member that is not the leader: not known to it.
+    /// `None` unless this member is the leader.
     expiry: Option<Millis>,
-    /// When the queue looks at it next.
+    /// The time of its entry in the expiry queue.
     queued: Millis,
     keys: BTreeSet<Key>,
 }
@@ -69,7 +69,7 @@ impl Lease {
     }
 }
 
-/// What a lease's holder wants to know.
+/// The result of a TTL query.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct TimeToLive {
     pub remaining: i64,
@@ -85,7 +85,7 @@ pub(crate) struct Lessor {
     leases: BTreeMap<i64, Lease>,
     by_key: HashMap<Key, i64>,
     primary: bool,
-    /// One entry a lease, at `Lease::queued`; others are stale.
+    /// Each lease has one live entry, at `Lease::queued`. Other entries are stale.
     expiries: Queue,
     checkpoints: Queue,
     min_ttl: i64,
@@ -103,7 +103,7 @@ impl Lessor {
         }
     }
 
-    /// Takes a stored lease over.
+    /// Loads a stored lease.
     pub(crate) fn restore(&mut self, record: &[u8]) -> Result<()> {
         let record = leasepb::Lease::decode(record).map_err(|e| {
             Error::Damaged(format!(
@@ -119,7 +119,7 @@ impl Lessor {
         Ok(())
     }
 
-    /// Makes a lease; the record to store.
+    /// Creates a lease and returns the record to store.
     pub(crate) fn grant(&mut self, id: i64, ttl: i64, now: Millis) -> Result<leasepb::Lease> {
         if id == 0 {
             return Err(Error::LeaseNotFound);
@@ -166,14 +166,13 @@ impl Lessor {
         self.leases.contains_key(&id)
     }
 
-    /// The lease a key hangs on.
+    /// The lease that a key is attached to.
     #[cfg(test)]
     pub(crate) fn of_key(&self, key: &[u8]) -> Option<i64> {
         self.by_key.get(key).copied()
     }
 
-    /// Hangs a key on a lease (0: on none), off the one before. False if there
-    /// is no such lease.
+    /// Moves a key to lease `id` (0 detaches it). Returns false if the lease doesn't exist.
     pub(crate) fn attach(&mut self, key: &[u8], id: i64) -> bool {
         if let Some(old) = self.by_key.get(key) {
             if *old == id {
@@ -196,7 +195,7 @@ impl Lessor {
         true
     }
 
-    /// Notes the remaining seconds of a lease; the record, if it is to be stored.
+    /// Records a lease's remaining TTL in seconds. Returns the record if it must be persisted.
     pub(crate) fn checkpoint(
         &mut self,
         id: i64,
@@ -245,7 +244,7 @@ impl Lessor {
         self.primary
     }
 
-    /// This member keeps the clocks from now on.
+    /// Makes this the primary lessor, which tracks expiry.
     pub(crate) fn promote(&mut self, now: Millis, extend: Millis) {
         self.primary = true;
         self.expiries.clear();
@@ -268,8 +267,7 @@ impl Lessor {
         }
     }
 
-    /// Moves the ends of leases apart where so many would end in the same second that
-    /// they could not be revoked in it.
+    /// Spreads out expiries that would exceed the revocation rate.
     fn spread(&mut self, now: Millis, extend: Millis) {
         let mut order: Vec<(Millis, i64)> = self
             .leases
@@ -300,7 +298,7 @@ impl Lessor {
         }
     }
 
-    /// This member keeps no clocks from now on.
+    /// Stops tracking expiry.
     pub(crate) fn demote(&mut self) {
         self.primary = false;
         self.expiries.clear();
@@ -320,7 +318,7 @@ impl Lessor {
         }
         let clear_checkpoint = self.checkpoint_interval.is_some() && lease.remaining_ttl > 0;
         if clear_checkpoint {
-            // The entry that says so follows; the clock must not wait for it.
+            // Don't wait for the entry that clears the checkpoint.
             lease.remaining_ttl = 0;
         }
         lease.refresh(now, 0);
@@ -334,14 +332,14 @@ impl Lessor {
         let lease = self.leases.get(&id).ok_or(Error::LeaseNotFound)?;
         let expiry = lease.expiry.ok_or(Error::NotPrimary)?;
         Ok(TimeToLive {
-            // Whole seconds, and of the present millisecond a part is over.
+            // Round down; part of the current millisecond has already passed.
             remaining: (expiry as i64 - now as i64 - 1) / 1000,
             granted: lease.ttl,
             keys: lease.keys.iter().map(|key| key.to_vec()).collect(),
         })
     }
 
-    /// All leases, those that end first at the front.
+    /// All lease IDs, sorted by expiry.
     pub(crate) fn list(&self) -> Vec<i64> {
         let mut order: Vec<(Millis, i64)> = self
             .leases
@@ -352,7 +350,7 @@ impl Lessor {
         order.into_iter().map(|(_, id)| id).collect()
     }
 
-    /// Leases past their time.
+    /// Returns up to `limit` expired leases.
     pub(crate) fn expired(&mut self, now: Millis, limit: usize) -> Vec<i64> {
         let mut expired = Vec::new();
         while expired.len() < limit
@@ -386,8 +384,8 @@ fn enqueue(queue: &mut Queue, id: i64, lease: &mut Lease) {
     }
 }
 
-/// Shortest time to live of a lease in seconds: one and a half election
-/// timeouts, rounded up (`etcdserver/server.go`).
+/// Minimum lease TTL in seconds: one and a half election timeouts, rounded up
+/// (`etcdserver/server.go`).
 pub fn min_lease_ttl(election_ticks: u64, heartbeat_ms: u64) -> i64 {
     ((3 * election_ticks / 2) * heartbeat_ms).div_ceil(1000) as i64
 }

@@ -1,17 +1,16 @@
 //! The replicated state machine of one etcd 3.5 member, over a bolt file:
 //! revisions, key index, compaction, watches, leases, alarms, users and roles, members.
 //!
-//! No sockets, no threads, no clock, no randomness: what happens is a function of
-//! the state, the log entry and the time that the caller gives. Disk is reached
-//! through [`bolt`] only, but for the renaming of a defragmented file.
+//! The crate uses no sockets, threads, clock or randomness: results depend only on the state, the
+//! log entry and the time that the caller passes in. All disk access goes through [`bolt`], except
+//! for renaming a defragmented file.
 //!
-//! How the parts fit: `apply` takes an entry under the one lock of `state` and writes
-//! through a `writer`, so that a transaction is seen whole or not at all. Stored
-//! values go into a `batch` that gathers in memory; `maintain` writes it into the
-//! database file while applying and reading go on, and the log makes up for what a
-//! crash takes. A reader finds revisions in the `index` and values in a `view` (the
-//! batch that gathers, the one on its way, the file) under the lock, and reads from the
-//! file without it. The consistent index is in the same commit as the writes it counts.
+//! `apply` processes an entry under the `state` lock and writes through a `writer`, which makes
+//! transactions atomic. Values accumulate in an in-memory `batch`, which `maintain` commits to the
+//! database concurrently with applies and reads. After a crash, lost batches are replayed from the
+//! log. A reader holds the lock to look up revisions in the `index` and locate values in a `view`
+//! (the open batch, the batch being committed, and the file), then reads the file without it. The
+//! consistent index is committed atomically with the writes it covers.
 #![forbid(unsafe_code)]
 
 mod alarm;

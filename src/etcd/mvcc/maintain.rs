@@ -1,4 +1,4 @@
-//! What writes the database file: commits, physical compaction, defragmentation.
+//! Everything that writes the database file: commits, physical compaction, defragmentation.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -8,15 +8,14 @@ use crate::revision::Rev;
 use crate::{Error, Result, Store, bucket};
 
 const DEFAULT_COMPACTION_BATCH: usize = 1000;
-/// Keys of the index that are compacted before others get a turn.
+/// Number of index keys to compact before releasing the lock.
 const INDEX_BATCH: usize = 4096;
-/// Pairs a transaction of a defragmentation holds.
+/// Number of pairs per defragmentation transaction.
 const DEFRAG_BATCH: usize = 10_000;
 
 impl Store {
-    /// Writes what has gathered into the database file; true if there was
-    /// something. etcd does it every 100 ms or 10 000 writes. Applying and reading go
-    /// on meanwhile.
+    /// Commits the pending batch and returns true if there was anything to write. etcd does this
+    /// every 100 ms or 10,000 writes. Doesn't block applies or reads.
     pub fn commit(&self) -> Result<bool> {
         let _commits = self.commits.lock();
         self.commit_locked()
@@ -60,8 +59,8 @@ impl Store {
         Ok(db.begin_read()?)
     }
 
-    /// The oldest compaction that is not carried out in the file yet; a request
-    /// with `physical` is answered when its revision is not pending any more.
+    /// The oldest compaction that hasn't finished on disk. A `physical` request completes once its
+    /// revision is no longer pending.
     pub fn compaction_pending(&self) -> Option<i64> {
         self.compactions.lock().pending()
     }
@@ -112,7 +111,7 @@ impl Store {
             0 => DEFAULT_COMPACTION_BATCH,
             limit => limit,
         };
-        // What is compacted was committed when it was scheduled, so the disk has it all.
+        // Scheduling the compaction forced a commit, so all affected revisions are on disk.
         let disk = self.state.read().view.disk.clone();
         let mut dead: Vec<bytes::Bytes> = Vec::new();
         let (mut seen, mut last) = (0, from);
@@ -156,10 +155,9 @@ impl Store {
         Ok(done)
     }
 
-    /// Rewrites the database file without its free pages, while reading and applying
-    /// go on. The new file is made as `db.tmp.defrag` beside the old one and takes its
-    /// name when it is complete; `open` then opens it the way the caller opens
-    /// databases. If anything fails before that, the old file stays in use.
+    /// Rewrites the database without its free pages, concurrently with reads and applies. The copy
+    /// is written to `db.tmp.defrag`, renamed over the original, and reopened with `open`. If
+    /// anything fails before the rename, the old file stays in use.
     pub fn defragment(&self, open: &dyn Fn(&Path) -> bolt::Result<bolt::Db>) -> Result<()> {
         let _commits = self.commits.lock();
         self.commit_locked()?;
@@ -168,13 +166,13 @@ impl Store {
         let new_path = path.with_file_name("db.tmp.defrag");
         let copied = remove_if_there(&new_path).and_then(|()| copy(&old, &new_path));
         if let Err(error) = copied {
-            // What is half made is of no use; the error tells more than this could.
+            // Best-effort cleanup; the original error is the one to report.
             let _ = std::fs::remove_file(&new_path);
             return Err(error);
         }
         std::fs::rename(&new_path, &path).map_err(|e| no_defrag(&path, &e))?;
-        // The log may be cut on the word of the new file, so a crash must not bring the old
-        // one back.
+        // The log may be truncated based on the new file, so a crash must not bring the old one
+        // back.
         sync_dir_of(&path)?;
         // From here on only the new file counts: failing to open it is fatal.
         let new = open(&path)?;

@@ -18,7 +18,7 @@ use crate::state::State;
 use crate::view::{View, decode};
 use crate::{Config, Error, Result, bucket};
 
-/// All that is in memory of a database.
+/// The in-memory state loaded from a database.
 pub(crate) struct Loaded {
     pub state: State,
     pub lessor: Lessor,
@@ -31,7 +31,7 @@ pub(crate) struct Loaded {
     pub conf_state: Option<ConfState>,
 }
 
-/// Makes what a member makes in its database when it starts.
+/// Creates the buckets and keys that a member needs on startup.
 pub(crate) fn prepare(db: &bolt::Db) -> Result<()> {
     let tx = db.begin_read()?;
     let mut complete = true;
@@ -52,7 +52,7 @@ pub(crate) fn prepare(db: &bolt::Db) -> Result<()> {
     Ok(())
 }
 
-/// Index of the last log entry that a database holds; 0 if it names none. Reads only.
+/// Reads the index of the last log entry applied to a database; 0 if none is recorded.
 pub fn consistent_index(db: &bolt::Db) -> Result<u64> {
     number(&db.begin_read()?, bucket::META, bucket::CONSISTENT_INDEX)
 }
@@ -102,7 +102,7 @@ pub(crate) fn load(db: &bolt::Db, config: &Config) -> Result<Loaded> {
     })
 }
 
-/// Rebuilds the key index; it and the newest revision.
+/// Rebuilds the key index and returns it with the newest revision.
 fn load_index(tx: &bolt::ReadTx, lessor: &mut Lessor) -> Result<(Index, i64)> {
     let mut index = Index::default();
     let mut newest = 1;
@@ -125,7 +125,7 @@ fn load_index(tx: &bolt::ReadTx, lessor: &mut Lessor) -> Result<(Index, i64)> {
         Ok(())
     })?;
     for (key, lease) in leases {
-        // A lease that is not there any more is no reason to refuse the database.
+        // A missing lease shouldn't prevent opening the database.
         lessor.attach(&key, lease);
     }
     Ok((index, newest))
@@ -222,7 +222,7 @@ fn each(
     Ok(())
 }
 
-/// The members behind a lock, and which of them the database has (with the batch).
+/// The membership, and which members are stored in the database or the pending batch.
 pub(crate) struct Cluster {
     pub membership: Arc<Membership>,
     pub stored: BTreeSet<u64>,

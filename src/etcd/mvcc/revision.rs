@@ -1,15 +1,14 @@
-//! Revisions, and how the bucket `key` writes them (`mvcc/revision.go`,
-//! `mvcc/kvstore.go`): main as 8 bytes big endian, `_`, sub as 8 bytes big
-//! endian, and a `t` at the end of a tombstone.
+//! Revisions and their encoding in the `key` bucket (`mvcc/revision.go`, `mvcc/kvstore.go`): main
+//! as 8 bytes big endian, `_`, sub as 8 bytes big endian, and a `t` at the end of a tombstone.
 
 use crate::{Error, Result};
 
-/// Where a change stands in history: the transaction, and its place in that.
+/// Identifies a change by its transaction and its position in that transaction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct Rev {
     /// The revision that clients see.
     pub main: i64,
-    /// Place within the transaction, from 0.
+    /// Position within the transaction, from 0.
     pub sub: i64,
 }
 
@@ -43,7 +42,7 @@ impl Rev {
         let (Some(main), Some(sub)) = (be_i64(key, 0), be_i64(key, 9)) else {
             return Err(damaged(key));
         };
-        // A revision must leave room for those after it.
+        // Leave room for later revisions without overflow.
         if !(0..i64::MAX / 2).contains(&main) || sub < 0 {
             return Err(damaged(key));
         }

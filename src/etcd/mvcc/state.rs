@@ -11,8 +11,8 @@ use crate::revision::Rev;
 use crate::view::{Found, View, resolve};
 use crate::{Error, Result};
 
-/// See the module. Kept behind one lock: readers share it, applying an entry takes it
-/// whole, so nobody sees half of a transaction.
+/// The keyspace, guarded by one read-write lock. Applying an entry holds it exclusively, so readers
+/// never see a partial transaction.
 pub(crate) struct State {
     pub index: Index,
     /// The newest revision.
@@ -25,11 +25,12 @@ pub(crate) struct State {
     pub position: (u64, u64),
 }
 
-/// What is to be read: [`State::plan`] finds it under the lock, [`Plan::run`] reads it without.
+/// A planned read. [`State::plan`] locates the values under the lock, and [`Plan::run`] reads them
+/// without it.
 pub(crate) struct Plan {
     found: Vec<Found>,
     disk: Arc<bolt::ReadTx>,
-    /// Keys there are, whatever the limit.
+    /// The number of matching keys, ignoring the limit.
     count: i64,
     /// The store's revision.
     revision: i64,
@@ -41,7 +42,7 @@ impl Plan {
         self.found.into_iter().map(|f| resolve(disk, f)).collect()
     }
 
-    /// Reads, and answers the request that was planned.
+    /// Runs the plan and builds the response.
     pub(crate) fn answer(self, request: &pb::RangeRequest) -> Result<pb::RangeResponse> {
         let (count, revision) = (self.count, self.revision);
         Ok(finish_range(request, count, revision, self.run()?))
@@ -80,7 +81,7 @@ impl State {
     /// Plans a range request.
     pub(crate) fn plan_range(&self, request: &pb::RangeRequest, current: i64) -> Result<Plan> {
         let span = Span::new(&request.key, &request.range_end);
-        // Filters and orders need everything; else one more than asked tells if there is more.
+        // Filtering and sorting need all keys. Otherwise fetch one extra to determine `more`.
         let limit = match request.limit {
             limit if limit <= 0 || needs_all(request) => 0,
             limit => usize::try_from(limit)
@@ -122,7 +123,7 @@ fn needs_all(request: &pb::RangeRequest) -> bool {
         || request.max_create_revision != 0
 }
 
-/// Turns what a plan read into the answer to its request (`etcdserver/apply.go`).
+/// Turns what a plan read into the response to its request (`etcdserver/apply.go`).
 fn finish_range(
     request: &pb::RangeRequest,
     count: i64,
@@ -162,7 +163,7 @@ fn sort(request: &pb::RangeRequest, kvs: &mut [KeyValue]) {
     use pb::range_request::{SortOrder, SortTarget};
     let target = request.sort_target();
     let order = match request.sort_order() {
-        // Keys come in order; by anything else etcd sorts upwards unless told otherwise.
+        // Keys are already sorted. For other targets, etcd defaults to ascending order.
         SortOrder::None if target != SortTarget::Key => SortOrder::Ascend,
         order => order,
     };

@@ -1,4 +1,4 @@
-//! The store: what holds the parts together, and all that reads.
+//! The [`Store`] type, which ties the parts together, and its read operations.
 
 use std::sync::Arc;
 
@@ -23,8 +23,7 @@ use crate::{
 /// `apply_conf_change`, `advance` and `restore_from` are called from one thread,
 /// in the order of the log.
 ///
-/// Locks are taken in the order of the fields; nothing waits for the disk while it
-/// holds another lock than `commits`.
+/// Locks are acquired in field order. Only `commits` may be held while waiting for the disk.
 pub struct Store {
     pub(crate) config: Config,
     /// Held by whoever writes the database: commits, compaction, defragmentation.
@@ -44,9 +43,8 @@ pub struct Store {
 }
 
 impl Store {
-    /// Opens the state on `db`: makes buckets that are missing, rebuilds the key
-    /// index, loads leases, alarms and members, and takes up a compaction that had
-    /// not finished ([`Store::compaction_pending`]).
+    /// Opens the state on `db`: creates missing buckets, rebuilds the key index, loads leases,
+    /// alarms and members, and resumes any unfinished compaction ([`Store::compaction_pending`]).
     pub fn open(db: bolt::Db, config: Config) -> Result<Store> {
         open::prepare(&db)?;
         let loaded = open::load(&db, &config)?;
@@ -71,9 +69,9 @@ impl Store {
         })
     }
 
-    /// Swaps the whole state for that of another database, after a snapshot from the
-    /// leader. The old database is closed; its open read transactions stay usable.
-    /// Watches go on from where they were.
+    /// Swaps the whole state for that of another database, after a snapshot from the leader. The
+    /// old database is closed; its open read transactions stay usable. Watches resume where they
+    /// left off.
     pub fn restore_from(&self, db: bolt::Db) -> Result<()> {
         open::prepare(&db)?;
         let Loaded {
@@ -107,8 +105,8 @@ impl Store {
         Ok(())
     }
 
-    /// Range on the applied state. (A linearizable one waits for the read index
-    /// first, which is the caller's business.)
+    /// Reads a range from the applied state. For a linearizable read, the caller must first wait
+    /// for the read index.
     pub fn range(&self, who: &AuthInfo, request: &pb::RangeRequest) -> Result<pb::RangeResponse> {
         let plan = {
             let state = self.state.read();
@@ -120,8 +118,7 @@ impl Store {
         plan.answer(request)
     }
 
-    /// A transaction of ranges only, which needs no log entry. See
-    /// [`crate::is_read_only`].
+    /// Runs a read-only transaction, which needs no log entry. See [`crate::is_read_only`].
     pub fn read_txn(&self, who: &AuthInfo, request: &pb::TxnRequest) -> Result<pb::TxnResponse> {
         let mut done = Operations::default();
         let plan = {
@@ -133,7 +130,7 @@ impl Store {
         plan?.run()
     }
 
-    /// What was done on the keyspace since the store was opened.
+    /// Operation counts since the store was opened.
     pub fn operations(&self) -> Operations {
         self.tally.sums()
     }
@@ -143,7 +140,7 @@ impl Store {
         self.state.read().revision
     }
 
-    /// The last compaction; -1 for none, as etcd has it.
+    /// The last compaction's revision; -1 if there was none, as in etcd.
     pub fn compact_revision(&self) -> i64 {
         self.state.read().compacted
     }
@@ -209,13 +206,13 @@ impl Store {
         self.db.read().in_use_bytes()
     }
 
-    /// Reads of the database file that have not ended.
+    /// The number of open read transactions.
     pub fn open_reads(&self) -> usize {
         self.db.read().open_snapshots()
     }
 
-    /// Index of the last entry that was applied; entries up to it change only what
-    /// is rebuilt from the log when they come again.
+    /// The index of the last applied entry. Replaying entries up to it only affects state that is
+    /// rebuilt from the log.
     pub fn consistent_index(&self) -> u64 {
         self.state.read().position.0
     }
@@ -230,33 +227,33 @@ impl Store {
         self.cluster.lock().conf_state.clone()
     }
 
-    /// Number of the authentication data's version.
+    /// The current auth revision.
     pub fn auth_revision(&self) -> u64 {
         self.state.read().auth.revision
     }
 
-    /// True if nothing is done for nobody.
+    /// Whether authentication is enabled.
     pub fn auth_enabled(&self) -> bool {
         self.state.read().auth.enabled
     }
 
-    /// Hash of a user's password as it is stored, and the auth revision at which it was
-    /// read; to be compared with the password where it may take time.
+    /// Returns a user's password hash and the current auth revision, so that the caller can do the
+    /// slow comparison without holding a lock.
     pub fn auth_password(&self, user: &str) -> Result<(Vec<u8>, u64)> {
         self.state.read().auth.password(user)
     }
 
-    /// Refuses all but those with the role root.
+    /// Requires the root role.
     pub fn permit_admin(&self, who: &AuthInfo) -> Result<()> {
         self.state.read().auth.permit_admin(who)
     }
 
-    /// Refuses those who may not read a range of keys.
+    /// Requires read access to a range of keys.
     pub fn permit_range(&self, who: &AuthInfo, key: &[u8], range_end: &[u8]) -> Result<()> {
         self.state.read().auth.permit_range(who, key, range_end)
     }
 
-    /// Refuses those who may not read all keys of a lease, if there is such a lease.
+    /// Requires read access to all of a lease's keys. Succeeds if the lease doesn't exist.
     pub fn permit_lease_keys(&self, who: &AuthInfo, id: i64) -> Result<()> {
         let state = self.state.read();
         for key in self.lessor.lock().keys(id).unwrap_or_default() {
@@ -265,24 +262,23 @@ impl Store {
         Ok(())
     }
 
-    /// Who is in the cluster.
+    /// The current membership.
     pub fn membership(&self) -> Arc<Membership> {
         self.cluster.lock().membership.clone()
     }
 
-    /// Replaces that in memory, nothing else: with the v2 store of the raft snapshot,
-    /// or with the empty one, before the log is replayed.
+    /// Replaces only the in-memory membership. Called before replaying the log, with the raft
+    /// snapshot's membership or an empty one.
     pub fn set_membership(&self, membership: Membership) {
         self.cluster.lock().membership = Arc::new(membership);
     }
 
-    /// Alarms that are raised, sorted by kind and member.
+    /// The active alarms, sorted by type and member.
     pub fn alarms(&self) -> Vec<pb::AlarmMember> {
         self.alarms.lock().of(pb::AlarmType::None)
     }
 
-    /// True if a request that costs so many bytes ([`crate::request_cost`]) still
-    /// fits into the quota.
+    /// Whether a request of `cost` bytes ([`crate::request_cost`]) fits within the quota.
     pub fn within_quota(&self, cost: u64) -> bool {
         let quota = match self.config.quota_bytes {
             0 => quota::DEFAULT_QUOTA,
@@ -291,7 +287,7 @@ impl Store {
         cost == 0 || quota < 0 || self.size_bytes() + cost < quota as u64
     }
 
-    /// How much there is of what, for metrics.
+    /// Object counts, for metrics.
     pub fn counts(&self) -> Counts {
         let state = self.state.read();
         let (watch_streams, watches, lagging_watches) = self.hub.lock().counts();
@@ -304,24 +300,24 @@ impl Store {
         }
     }
 
-    /// A new stream of watches; `wake` is told when it has something.
+    /// Creates a watch stream. `wake` is called when it has responses ready.
     pub fn watch_stream(self: &Arc<Self>, wake: Arc<dyn Wake>) -> WatchStream {
         WatchStream::new(self.clone(), wake)
     }
 
-    /// Feeds watches that lag behind from the history, a bounded amount. True if more
-    /// could be done at once: call it every 100 ms, and again while it returns true.
+    /// Sends a bounded amount of history to unsynced watches. Call it every 100 ms, and again
+    /// immediately while it returns true.
     pub fn watch_sync_step(&self) -> Result<bool> {
         crate::watch::sync_step(self, None)
     }
 
-    /// This member became the leader: its clock counts from now on. Each lease gets
-    /// its full time and `extend` more.
+    /// Starts tracking lease expiry when this member becomes the leader. Each lease's TTL restarts,
+    /// extended by `extend`.
     pub fn lease_promote(&self, now: Millis, extend: Millis) {
         self.lessor.lock().promote(now, extend);
     }
 
-    /// This member is not the leader any more.
+    /// Stops tracking lease expiry when this member loses leadership.
     pub fn lease_demote(&self) {
         self.lessor.lock().demote();
     }
@@ -336,7 +332,7 @@ impl Store {
         self.lessor.lock().renew(id, now)
     }
 
-    /// Remaining and granted seconds of a lease, and its keys if asked, sorted.
+    /// A lease's remaining and granted TTL in seconds and, if `keys` is set, its sorted keys.
     /// [`Error::NotPrimary`] on a member that is not the leader.
     pub fn lease_time_to_live(
         &self,
@@ -355,7 +351,7 @@ impl Store {
         })
     }
 
-    /// All leases, those that end first at the front.
+    /// All lease IDs, sorted by expiry.
     pub fn leases(&self) -> Vec<i64> {
         self.lessor.lock().list()
     }
@@ -365,13 +361,13 @@ impl Store {
         self.lessor.lock().exists(id)
     }
 
-    /// Leases past their time, at most `limit`; each is named again after 3 s if it
-    /// is still there. etcd asks every 500 ms for at most 500.
+    /// Returns up to `limit` expired leases. Each is returned again after 3 s unless it has been
+    /// revoked. etcd polls every 500 ms with a limit of 500.
     pub fn lease_expired(&self, now: Millis, limit: usize) -> Vec<i64> {
         self.lessor.lock().expired(now, limit)
     }
 
-    /// Checkpoints to put into the log now.
+    /// The lease checkpoints that are due to be proposed.
     pub fn lease_checkpoints(&self, now: Millis, limit: usize) -> Vec<pb::LeaseCheckpoint> {
         let due = self.lessor.lock().due_checkpoints(now, limit);
         due.into_iter()

@@ -1,23 +1,22 @@
-//! What is done on the keyspace, counted as 3.5.16 counts it (`mvcc/metrics_txn.go`,
-//! `etcdserver/apply.go`): every look at keys is a range, those of compares and for
-//! previous values included, and a transaction of the store that does more than one thing
-//! counts once more as a whole. A request may be two of those: what is looked at before a
-//! transaction writes has one of its own.
+//! Operation counters that match etcd 3.5.16's (`mvcc/metrics_txn.go`, `etcdserver/apply.go`).
+//! Every read counts as a range, including those for compares and previous values. A store
+//! transaction with several operations also counts as a txn. One request may use two store
+//! transactions, because the reads that precede its writes run separately.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-/// What was done; of a store, since it was opened.
+/// Operation counts for one transaction, or for a store since it was opened.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Operations {
-    /// Looks at a key or at several.
+    /// Reads of a key or range.
     pub ranges: u64,
     /// Keys written.
     pub puts: u64,
-    /// Bytes of their names and values.
+    /// Total size of the keys and values written.
     pub put_bytes: u64,
-    /// Deletions, whatever they found.
+    /// Delete operations, whether or not they matched a key.
     pub deletes: u64,
-    /// Transactions of more than one of these.
+    /// Transactions with more than one operation.
     pub txns: u64,
 }
 
@@ -28,7 +27,7 @@ impl Operations {
     }
 }
 
-/// The sums.
+/// The running totals.
 #[derive(Default)]
 pub(crate) struct Tally {
     ranges: AtomicU64,

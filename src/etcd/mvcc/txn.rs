@@ -13,7 +13,7 @@ use crate::tally::Operations;
 use crate::writer::Writer;
 use crate::{Error, Result};
 
-/// Which branch each transaction takes, those within in order of their place.
+/// The branch that each transaction takes, with nested transactions in depth-first order.
 type Path = [bool];
 
 /// A range inside of a write transaction.
@@ -25,7 +25,7 @@ pub(crate) fn range(
     state.plan_range(request, current)?.answer(request)
 }
 
-/// Puts. `check_lease` is off inside of transactions, which have checked before.
+/// Applies a put. `check_lease` is false inside transactions, which check leases up front.
 pub(crate) fn put(
     writer: &mut Writer<'_>,
     request: &pb::PutRequest,
@@ -57,7 +57,7 @@ pub(crate) fn put(
     })
 }
 
-/// Deletes.
+/// Applies a delete.
 pub(crate) fn delete(
     writer: &mut Writer<'_>,
     request: &pb::DeleteRangeRequest,
@@ -77,8 +77,8 @@ pub(crate) fn delete(
     })
 }
 
-/// Decides all compares and checks the chosen operations; the path. Nothing is
-/// changed before everything is known to be possible. Counts what it looks at.
+/// Evaluates all compares, validates the chosen operations and returns the path, without changing
+/// anything. Reads are counted in `looked`.
 pub(crate) fn prepare(
     state: &State,
     lease_exists: &dyn Fn(i64) -> bool,
@@ -188,7 +188,7 @@ fn holds_for_kv(compare: &pb::Compare, kv: &KeyValue) -> bool {
     }
 }
 
-/// Calls `f` for the operations on the path; how many transactions are within.
+/// Calls `f` for the operations on the path. Returns the number of nested transactions.
 fn check(
     request: &pb::TxnRequest,
     path: &Path,
@@ -236,7 +236,7 @@ fn check_range(state: &State, op: &Op) -> Result<()> {
     }
 }
 
-/// Carries out a transaction that [`prepare`] has found possible.
+/// Executes a transaction that [`prepare`] has validated.
 pub(crate) fn run(
     writer: &mut Writer<'_>,
     request: &pb::TxnRequest,
@@ -281,7 +281,7 @@ fn run_branch(
         responses.push(pb::ResponseOp { response: answer });
     }
     let response = pb::TxnResponse {
-        // Those within have a header that says nothing, as in etcd.
+        // Nested transactions have an empty header, as in etcd.
         header: Some(pb::ResponseHeader::default()),
         succeeded: path[0],
         responses,
@@ -289,8 +289,8 @@ fn run_branch(
     Ok((response, inner))
 }
 
-/// A transaction of ranges only, outside of the log: decided and found under the lock,
-/// read without it.
+/// A read-only transaction, which bypasses the log. It is planned under the lock and read without
+/// it.
 pub(crate) struct ReadOnly<'a> {
     succeeded: bool,
     revision: i64,

@@ -1,5 +1,4 @@
-//! What readers see: the database as last committed, the batch that is on its
-//! way into it, and the batch that gathers.
+//! What readers see: the last database commit, the batch being committed, and the open batch.
 
 use std::sync::Arc;
 
@@ -12,7 +11,7 @@ use crate::bucket;
 use crate::revision::Rev;
 use crate::{Error, Result};
 
-/// See the module.
+/// The database overlaid with the uncommitted batches.
 pub(crate) struct View {
     pub disk: Arc<bolt::ReadTx>,
     pub leaving: Option<Arc<Batch>>,
@@ -47,8 +46,7 @@ impl View {
         resolve(&self.disk, self.find(rev))
     }
 
-    /// Calls `f` with the changes of main revisions from `from` on, in order, until it says
-    /// false.
+    /// Calls `f` for each change from main revision `from` onwards, until it returns false.
     pub(crate) fn each_from(
         &self,
         from: i64,
@@ -72,8 +70,7 @@ impl View {
     }
 }
 
-/// Calls `f` with the changes in a snapshot, of main revisions from `from` on, until it says
-/// false.
+/// Calls `f` for each on-disk change from main revision `from` onwards, until it returns false.
 pub(crate) fn each_on_disk(
     disk: &bolt::ReadTx,
     from: i64,

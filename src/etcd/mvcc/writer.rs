@@ -13,7 +13,7 @@ use crate::tally::Operations;
 use crate::view::decode;
 use crate::{Error, Result};
 
-/// See the module.
+/// An open write transaction.
 pub(crate) struct Writer<'a> {
     pub state: &'a mut State,
     pub lessor: &'a mut Lessor,
@@ -42,7 +42,7 @@ impl<'a> Writer<'a> {
         Rev::new(self.begin + 1, self.changes.len() as i64)
     }
 
-    /// Sets a key; the revision of the transaction.
+    /// Sets a key and returns the transaction's revision.
     pub(crate) fn put(&mut self, key: &[u8], value: Bytes, lease: i64) -> Result<i64> {
         self.done.put(key, &value);
         let rev = self.next();
@@ -66,7 +66,7 @@ impl<'a> Writer<'a> {
         Ok(rev.main)
     }
 
-    /// Deletes the keys of a span; how many.
+    /// Deletes the keys in a span and returns their number.
     pub(crate) fn delete(&mut self, span: Span<'_>) -> i64 {
         self.done.deletes += 1;
         let mut keys: Vec<Bytes> = Vec::new();
@@ -90,7 +90,7 @@ impl<'a> Writer<'a> {
         keys.len() as i64
     }
 
-    /// Makes the changes visible; the events and their revision.
+    /// Makes the changes visible, and returns their revision and events.
     pub(crate) fn finish(self) -> (i64, Vec<Event>) {
         let revision = self.current();
         self.state.revision = revision;

@@ -1,4 +1,4 @@
-//! Applying requests about users, roles and authentication itself.
+//! Applies user, role and authentication requests.
 
 use wire::etcdserverpb as pb;
 
@@ -7,7 +7,7 @@ use crate::batch::Batch;
 use crate::state::header;
 use crate::{Error, Response, Result};
 
-/// True for the requests that [`Auth::apply`] knows.
+/// True for the requests that [`Auth::apply`] handles.
 pub(crate) fn is_auth_request(request: &pb::InternalRaftRequest) -> bool {
     request.authenticate.is_some()
         || request.auth_user_get.is_some()
@@ -32,18 +32,18 @@ fn needs_admin(request: &pb::InternalRaftRequest) -> bool {
         || request.auth_role_list.is_some()
 }
 
-/// What an entry is applied with.
+/// The context for applying an entry.
 pub(crate) struct Entry<'a> {
     pub request: &'a pb::InternalRaftRequest,
     pub who: &'a AuthInfo,
-    /// Index of the entry before this one; simple tokens end with it.
+    /// The previous entry's index, which is the suffix of simple tokens.
     pub before: u64,
     /// The store's revision, for headers.
     pub revision: i64,
 }
 
 impl Auth {
-    /// Applies a request; the answer, and what it means for tokens.
+    /// Applies a request, returning the response and any effect on tokens.
     pub(crate) fn apply(
         &mut self,
         batch: &mut Batch,
@@ -158,7 +158,7 @@ impl Auth {
         })
     }
 
-    /// Everyone may ask about themselves.
+    /// Users may always look themselves up.
     fn user_get(&self, who: &AuthInfo, name: &str) -> Result<Vec<String>> {
         match self.permit_admin(who) {
             Err(error) if who.username != name => Err(error),
@@ -188,7 +188,7 @@ impl Auth {
             return Ok(Response::RoleRevokePermission(response));
         }
         if let Some(get) = &request.auth_role_get {
-            // Everyone may ask about the roles they have.
+            // Users may always look up their own roles.
             if let Err(error) = self.permit_admin(entry.who)
                 && !self.has_role(&entry.who.username, &get.role)
             {

@@ -1,9 +1,8 @@
-//! What a request needs (`etcdserver/apply_auth.go`).
+//! Permission checks for requests (`etcdserver/apply_auth.go`).
 //!
-//! The checks are those of 3.5.16, no more: members of a mixed cluster that decided
-//! differently about an entry would drift apart. So the operations of a transaction
-//! within a transaction are not looked at, nor are the leases and the previous value
-//! of a transaction's puts.
+//! These are exactly etcd 3.5.16's checks, because members of a mixed cluster would diverge if they
+//! disagreed about an entry. So nested transactions aren't checked, and neither are the lease and
+//! `prev_kv` of a put inside a transaction.
 
 use pb::request_op::Request as Op;
 use wire::etcdserverpb as pb;
@@ -20,7 +19,7 @@ impl Auth {
         user.is_some_and(|user| user.roles.iter().any(|held| held == role))
     }
 
-    /// Only those with the role root.
+    /// Requires the root role.
     pub(crate) fn permit_admin(&self, who: &AuthInfo) -> Result<()> {
         if !self.enabled {
             return Ok(());
@@ -58,7 +57,7 @@ impl Auth {
         }
     }
 
-    /// A range of keys is read.
+    /// Requires read access to a range of keys.
     pub(crate) fn permit_range(&self, who: &AuthInfo, key: &[u8], range_end: &[u8]) -> Result<()> {
         self.permit(who, key, range_end, Access::Read)
     }
@@ -70,7 +69,7 @@ impl Auth {
         lessor: &Lessor,
     ) -> Result<()> {
         self.permit(who, &put.key, &[], Access::Write)?;
-        // Who can't write all keys of a lease could not revoke it either.
+        // Attaching to a lease requires the same permissions as revoking it.
         self.permit_lease(who, put.lease, lessor)?;
         match put.prev_kv {
             true => self.permit_range(who, &put.key, &[]),
@@ -90,12 +89,12 @@ impl Auth {
         }
     }
 
-    /// All keys that hang on a lease are written when it ends.
+    /// Requires write access to all of a lease's keys, since revoking it deletes them.
     pub(crate) fn permit_lease(&self, who: &AuthInfo, id: i64, lessor: &Lessor) -> Result<()> {
         if self.permit_admin(who).is_ok() {
             return Ok(());
         }
-        // A lease that is not there is another check's business.
+        // A missing lease is reported elsewhere.
         for key in lessor.keys(id).unwrap_or_default() {
             self.permit(who, &key, &[], Access::Write)?;
         }

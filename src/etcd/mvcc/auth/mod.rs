@@ -1,8 +1,7 @@
-//! Users, roles and what they may do (`auth/store.go`).
+//! Users, roles and permissions (`auth/store.go`).
 //!
-//! Everything here is a function of the log: passwords arrive as hashes, a simple
-//! token's random part arrives in the entry, and who is asking arrives in the
-//! entry's header. Tokens themselves are the server's business.
+//! All of this state is determined by the log: entries carry the password hashes, the random part
+//! of simple tokens, and the caller's identity. The server manages the tokens themselves.
 
 mod apply;
 mod enforce;
@@ -24,36 +23,36 @@ use ranges::Ranges;
 
 pub(crate) use apply::{Entry, is_auth_request};
 
-/// The user, and the role, that may do everything.
+/// The name of the superuser and its role.
 const ROOT: &str = "root";
 /// Longest key that the database takes, in bytes (bbolt's `MaxKeySize`).
 const MAX_NAME: usize = 32768;
 
-/// Who asks: what etcd puts into the header of a log entry. The default is nobody.
+/// The caller's identity, as stored in a log entry's header. The default is anonymous.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AuthInfo {
-    /// The user's name; empty for nobody.
+    /// The user name; empty if anonymous.
     pub username: String,
-    /// The auth revision at which the name was made sure of; 0 for nobody.
+    /// The auth revision at which the user was authenticated; 0 if anonymous.
     pub revision: u64,
 }
 
-/// What an entry means for the tokens that members keep in memory.
+/// An entry's effect on the tokens that members keep in memory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TokenChange {
-    /// `token` stands for `user` from now on.
+    /// Assigns `token` to `user`.
     Assign {
         /// The user's name.
         user: String,
         /// The token.
         token: String,
     },
-    /// No token stands for this user any more.
+    /// Invalidates a user's tokens.
     Forget {
         /// The user's name.
         user: String,
     },
-    /// No token stands for anybody any more.
+    /// Invalidates all tokens.
     ForgetAll,
 }
 
@@ -61,13 +60,13 @@ pub enum TokenChange {
 #[derive(Debug, Default)]
 pub(crate) struct Auth {
     pub enabled: bool,
-    /// Counts changes; in the database it is never 0.
+    /// The auth revision, incremented by each change. Never 0 in the database.
     pub revision: u64,
     /// By name, which is the key in the bucket `authUsers`.
     users: BTreeMap<Vec<u8>, User>,
     /// By name, which is the key in the bucket `authRoles`.
     roles: BTreeMap<Vec<u8>, Role>,
-    /// The keys of each user, from all of their roles.
+    /// Each user's permitted key ranges, merged from their roles.
     ranges: HashMap<Vec<u8>, Ranges>,
 }
 
@@ -80,21 +79,21 @@ impl Auth {
         }
     }
 
-    /// Takes a stored user over; [`Auth::restored`] must follow.
+    /// Loads a stored user; [`Auth::restored`] must follow.
     pub(crate) fn restore_user(&mut self, name: &[u8], record: &[u8]) -> Result<()> {
         let user = User::decode(record).map_err(|e| damaged("authUsers", "a user", &e))?;
         self.users.insert(name.to_vec(), user);
         Ok(())
     }
 
-    /// Takes a stored role over; [`Auth::restored`] must follow.
+    /// Loads a stored role; [`Auth::restored`] must follow.
     pub(crate) fn restore_role(&mut self, name: &[u8], record: &[u8]) -> Result<()> {
         let role = Role::decode(record).map_err(|e| damaged("authRoles", "a role", &e))?;
         self.roles.insert(name.to_vec(), role);
         Ok(())
     }
 
-    /// Works out what the users that were taken over may do.
+    /// Computes the permissions of the loaded users.
     pub(crate) fn restored(&mut self) {
         let names: Vec<Vec<u8>> = self.users.keys().cloned().collect();
         for name in names {
@@ -114,7 +113,7 @@ impl Auth {
         }
     }
 
-    /// Works out anew what a user may do.
+    /// Recomputes a user's permissions.
     fn refresh(&mut self, name: &[u8]) {
         match self.users.get(name) {
             Some(user) => {
@@ -127,7 +126,7 @@ impl Auth {
         }
     }
 
-    /// The same for all users that have a role.
+    /// Recomputes the permissions of all users with a role.
     fn refresh_role(&mut self, role: &str) {
         let has = |user: &User| user.roles.iter().any(|name| name == role);
         let names: Vec<Vec<u8>> = self
@@ -195,7 +194,7 @@ fn has_no_password(user: &User) -> bool {
     user.options.is_some_and(|options| options.no_password)
 }
 
-/// A name that the database would not take as a key must not get as far as that.
+/// Rejects names that are too long for a database key.
 fn check_length(name: &str) -> Result<()> {
     match name.len() > MAX_NAME {
         true => Err(Error::InvalidAuthManagement),

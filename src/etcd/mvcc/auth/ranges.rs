@@ -7,21 +7,21 @@ use wire::authpb::{Role, User, permission::Type};
 
 use super::roles::OPEN_END;
 
-/// What is to be done with keys.
+/// The kind of access to keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Access {
     Read,
     Write,
 }
 
-/// From `begin` up to, and without, `end`; an empty end is behind every key.
+/// The half-open interval `[begin, end)`. An empty end is unbounded.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Interval {
     begin: Vec<u8>,
     end: Vec<u8>,
 }
 
-/// True if `a` is an end not before `b`.
+/// Whether the interval end `a` is at or after `b`.
 fn reaches(a: &[u8], b: &[u8]) -> bool {
     a.is_empty() || (!b.is_empty() && a >= b)
 }
@@ -39,8 +39,8 @@ impl Interval {
         }
     }
 
-    /// True if the two have something in common. One that ends before it begins
-    /// counts as the point where it begins, as the reference's tree has it.
+    /// Whether two intervals overlap. An inverted interval counts as its start point, as in etcd's
+    /// interval tree.
     fn meets(&self, other: &Interval) -> bool {
         let before = self.begin < other.begin && !self.end.is_empty() && self.end <= other.begin;
         let behind = !other.end.is_empty() && self.begin >= other.end;
@@ -56,8 +56,7 @@ pub(super) struct Ranges {
 }
 
 impl Ranges {
-    /// Puts the permissions of a user's roles together. A role that is not there
-    /// permits nothing.
+    /// Merges the permissions of a user's roles. A missing role grants nothing.
     pub(super) fn of(user: &User, roles: &BTreeMap<Vec<u8>, Role>) -> Ranges {
         let mut ranges = Ranges::default();
         let held = user
@@ -73,7 +72,7 @@ impl Ranges {
                     ranges.read.push(interval.clone());
                     ranges.write.push(interval);
                 }
-                // A kind that this release does not know permits nothing.
+                // An unknown permission type grants nothing.
                 Err(_) => {}
             }
         }
@@ -83,7 +82,7 @@ impl Ranges {
         ranges
     }
 
-    /// True if every key of a request's range is in them.
+    /// Whether every key in the requested range is permitted.
     pub(super) fn permit(&self, key: &[u8], range_end: &[u8], access: Access) -> bool {
         let intervals = match access {
             Access::Read => &self.read,
@@ -93,14 +92,14 @@ impl Ranges {
     }
 }
 
-/// True if the intervals, taken together, leave out nothing of `wanted`.
+/// Whether the union of the intervals covers `wanted`.
 fn covers(intervals: &[Interval], wanted: &Interval) -> bool {
     let mut reached: Option<&[u8]> = None;
     for interval in intervals.iter().filter(|interval| wanted.meets(interval)) {
         match reached {
             None if interval.begin > wanted.begin => return false,
             None => reached = Some(&interval.end),
-            // A gap; those that touch leave none.
+            // There is a gap. Adjacent intervals don't leave one.
             Some(end) if !reaches(end, &interval.begin) => return false,
             Some(end) if reaches(&interval.end, end) => reached = Some(&interval.end),
             Some(_) => {}

@@ -7,10 +7,10 @@ use super::{Auth, ROOT, check_length, text};
 use crate::batch::Batch;
 use crate::{Error, Result, bucket};
 
-/// The end that stands for no end.
+/// The range end that means "unbounded".
 pub(super) const OPEN_END: &[u8] = &[0];
 
-/// A range needs a beginning, and an end behind it, none, or the open one.
+/// A valid range has a key, and an end that is empty, unbounded or greater than the key.
 fn is_range(permission: &Permission) -> bool {
     let (key, end) = (&permission.key, &permission.range_end);
     !key.is_empty() && (end.is_empty() || key < end || end[..] == *OPEN_END)
@@ -38,7 +38,7 @@ impl Auth {
         Ok(())
     }
 
-    /// Takes the role from everyone who has it, too.
+    /// Deletes a role and revokes it from all users.
     pub(super) fn role_delete(&mut self, batch: &mut Batch, name: &str) -> Result<()> {
         if self.enabled && name == ROOT {
             return Err(Error::InvalidAuthManagement);
@@ -61,7 +61,7 @@ impl Auth {
         Ok(())
     }
 
-    /// A permission for the very same range is replaced.
+    /// Replaces any existing permission for the same range.
     pub(super) fn role_grant_permission(
         &mut self,
         batch: &mut Batch,
@@ -73,7 +73,7 @@ impl Auth {
         }
         let mut role = self.role(&request.name)?.clone();
         let held = &mut role.key_permission;
-        // As the reference, this looks at the first one of that key only.
+        // Like etcd, only consider the first permission with this key.
         let place = held.partition_point(|other| other.key < permission.key);
         match held.get_mut(place) {
             Some(other)

@@ -1,4 +1,4 @@
-//! Users, roles and permissions, as entries of the log.
+//! Tests of users, roles and permissions, applied as log entries.
 
 use wire::authpb::{Permission, UserAddOptions, permission::Type};
 use wire::etcdserverpb as pb;

@@ -9,9 +9,9 @@ use super::{Auth, ROOT, check_length, has_no_password, text};
 use crate::batch::Batch;
 use crate::{Error, Result, bucket};
 
-/// The hash of a password, from the base64 that requests carry.
+/// Decodes the base64 password hash in a request.
 fn hash(encoded: &str) -> Result<Bytes> {
-    // Go's decoder passes over line ends.
+    // Go's decoder ignores line breaks.
     let encoded = encoded.replace(['\r', '\n'], "");
     STANDARD
         .decode(encoded)

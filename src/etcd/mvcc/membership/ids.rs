@@ -1,10 +1,9 @@
-//! Ids of members and clusters (`api/membership/member.go`, `cluster.go`).
+//! Member and cluster IDs (`api/membership/member.go`, `cluster.go`).
 
 use super::sha1;
 
-/// The id of a member: the first eight bytes of the SHA-1 of its sorted peer
-/// URLs, the cluster token and, for a member added to a running cluster, the
-/// time of that in seconds since 1970.
+/// A member's ID: the first eight bytes of the SHA-1 of its sorted peer URLs, the cluster token
+/// and, for a member added to a running cluster, the Unix time in seconds when it was added.
 pub fn member_id(peer_urls: &[String], token: &str, added_unix: Option<i64>) -> u64 {
     let mut urls: Vec<&str> = peer_urls.iter().map(String::as_str).collect();
     urls.sort_unstable();
@@ -16,8 +15,7 @@ pub fn member_id(peer_urls: &[String], token: &str, added_unix: Option<i64>) -> 
     sha1::first_u64(text.as_bytes())
 }
 
-/// The id of a cluster: the first eight bytes of the SHA-1 of the sorted ids of
-/// the members it was born with.
+/// A cluster's ID: the first eight bytes of the SHA-1 of its initial members' sorted IDs.
 pub fn cluster_id(member_ids: impl IntoIterator<Item = u64>) -> u64 {
     let mut ids: Vec<u64> = member_ids.into_iter().collect();
     ids.sort_unstable();

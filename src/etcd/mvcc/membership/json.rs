@@ -1,13 +1,12 @@
-//! The JSON that etcd keeps in its buckets, log entries and v2 store. Written as Go's
-//! encoder writes it, because the bytes are hashed.
+//! The JSON that etcd keeps in its buckets, log entries and v2 store. The output must match Go's
+//! encoder exactly, because the bytes are hashed.
 
 use serde::{Deserialize, Serialize};
 use wire::raftpb;
 
 use super::state::{Downgrade, Member};
 
-/// What the context of a configuration change holds
-/// (`membership.ConfigChangeContext`).
+/// The context of a configuration change (`membership.ConfigChangeContext`).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Context {
     /// The member that is added, promoted or updated.
@@ -40,7 +39,7 @@ fn no_urls(urls: &Option<Vec<String>>) -> bool {
     urls.as_ref().is_none_or(Vec::is_empty)
 }
 
-/// Go's encoder escapes three characters that may stand in a URL or name.
+/// Go's encoder escapes three characters that may appear in a URL or name.
 pub(crate) fn escape_as_go(json: String) -> String {
     if !json.contains(['<', '>', '&', '\u{2028}', '\u{2029}']) {
         return json;
@@ -65,8 +64,7 @@ fn encode(member: &Member, is_promote: Option<bool>) -> String {
     escape_as_go(serde_json::to_string(&json).unwrap_or_default())
 }
 
-/// The two parts of a member that the v2 store keeps: what raft must know
-/// (`raftAttributes`), and what the member says of itself (`attributes`).
+/// Encodes a member as the v2 store's `raftAttributes` and `attributes`.
 pub(crate) fn member_to_parts(member: &Member) -> (String, String) {
     #[derive(Serialize)]
     struct RaftAttributes<'a> {
@@ -94,7 +92,7 @@ pub(crate) fn member_to_parts(member: &Member) -> (String, String) {
     )
 }
 
-/// A member as the bucket `members` holds it.
+/// Encodes a member for the `members` bucket.
 pub fn member_to_json(member: &Member) -> String {
     encode(member, None)
 }
@@ -142,7 +140,7 @@ struct ConfStateJson {
     auto_leave: bool,
 }
 
-/// A configuration as the key `confState` holds it.
+/// Encodes a configuration for the `confState` key.
 pub(crate) fn conf_state_to_json(state: &raftpb::ConfState) -> String {
     let json = ConfStateJson {
         voters: state.voters.clone(),
@@ -186,7 +184,7 @@ impl Downgrade {
         })
     }
 
-    /// As the key `downgrade` of the bucket `cluster` holds it.
+    /// Encodes the value of the `downgrade` key in the `cluster` bucket.
     pub(crate) fn to_json(&self) -> String {
         let json = DowngradeJson {
             target_version: self.target_version.clone(),
@@ -197,7 +195,7 @@ impl Downgrade {
     }
 }
 
-/// What a member says of itself (`membership.Attributes`).
+/// The attributes that a member publishes (`membership.Attributes`).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 pub(crate) struct Attributes {
     #[serde(default)]

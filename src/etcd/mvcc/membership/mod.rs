@@ -1,4 +1,4 @@
-//! Who is in the cluster: members, removed ids, cluster version.
+//! Cluster membership: members, removed IDs and the cluster version.
 
 mod ids;
 mod json;

@@ -1,4 +1,4 @@
-//! SHA-1, which etcd derives ids with. Nothing is kept secret by it.
+//! SHA-1, which etcd uses to derive IDs. Not used for security.
 
 /// The first eight bytes of the SHA-1 of `data`, big endian.
 pub fn first_u64(data: &[u8]) -> u64 {

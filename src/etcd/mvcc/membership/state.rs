@@ -1,5 +1,4 @@
-//! The members in memory, and what a configuration change does to them
-//! (`api/membership/cluster.go`).
+//! In-memory membership and configuration changes (`api/membership/cluster.go`).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,35 +13,34 @@ const MAX_LEARNERS: usize = 1;
 /// A member of the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Member {
-    /// Its id; never 0.
+    /// The member ID; never 0.
     pub id: u64,
-    /// Where its peers reach it.
+    /// The advertised peer URLs.
     pub peer_urls: Vec<String>,
-    /// It follows the log and has no vote.
+    /// Whether it is a non-voting learner.
     pub is_learner: bool,
-    /// Its name; empty until it has started and said so.
+    /// Empty until the member has started and published it.
     pub name: String,
-    /// Where clients reach it; empty until it has said so.
+    /// The advertised client URLs; empty until published.
     pub client_urls: Vec<String>,
 }
 
-/// A downgrade that was announced.
+/// The cluster's downgrade state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Downgrade {
-    /// One is going on.
+    /// Whether a downgrade is in progress.
     pub enabled: bool,
-    /// The version to go down to; empty if not enabled.
+    /// The version to downgrade to; empty if not enabled.
     pub target_version: String,
 }
 
-/// Who is in the cluster, as etcd's v2 store keeps it: rebuilt at start from the
-/// raft snapshot and the log, so it may know more than the bucket `members`
-/// (which 3.5.16 never updates once a member is written).
+/// Cluster membership, as in etcd's v2 store. It is rebuilt on startup from the raft snapshot and
+/// the log, so it may be newer than the `members` bucket, whose records 3.5.16 never updates.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Membership {
     /// Members by id.
     pub members: BTreeMap<u64, Member>,
-    /// Ids that were removed; they never come back.
+    /// Removed member IDs, which can't be reused.
     pub removed: BTreeSet<u64>,
     /// The cluster version, such as `3.5.0`; `None` until the leader has set it.
     pub version: Option<String>,
@@ -111,7 +109,7 @@ impl Membership {
         }
     }
 
-    /// Carries a valid configuration change out.
+    /// Applies a validated configuration change.
     pub fn change(&mut self, change: &ConfChange) -> Result<ConfChanged> {
         let id = change.node_id;
         match change.r#type() {

@@ -1,4 +1,4 @@
-//! What a crash leaves: the batch is lost, and the log is applied again.
+//! Crash recovery: the batch is lost and the log is replayed.
 
 use std::sync::Mutex;
 use std::sync::atomic::AtomicBool;

@@ -1,4 +1,4 @@
-//! Databases that hold what no member writes are refused with a sentence.
+//! Databases with invalid contents are rejected with a clear error.
 
 use proptest::prelude::*;
 

@@ -1,4 +1,4 @@
-//! Random histories against a model that remembers every version of the world.
+//! Compares random histories with a model that keeps every revision.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! What is counted of requests. The numbers are 3.5.16's; `tests/it/etcd_metrics.rs`
-//! compares them with a live one.
+//! Tests of the operation counters. The expected values are etcd 3.5.16's;
+//! `tests/it/etcd_metrics.rs` compares them with a live server.
 
 use pb::compare::{CompareResult, CompareTarget, TargetUnion};
 use pb::request_op::Request as Op;

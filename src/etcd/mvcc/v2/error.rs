@@ -1,8 +1,8 @@
-//! What a request of the v2 API can fail with (`api/v2error/error.go`).
+//! Errors of the v2 API (`api/v2error/error.go`).
 
 use serde::{Deserialize, Serialize};
 
-/// The kinds of failure that etcd 3.5 can still answer with, by their numbers.
+/// The v2 error codes that etcd 3.5 can still return.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u16)]
 pub enum Code {
@@ -26,7 +26,7 @@ pub enum Code {
 }
 
 impl Code {
-    /// The sentence that goes with the number.
+    /// The message for this code.
     #[must_use]
     pub fn message(self) -> &'static str {
         match self {
@@ -50,7 +50,7 @@ impl Code {
         }
     }
 
-    /// The HTTP status that goes with it.
+    /// The HTTP status for this code.
     #[must_use]
     pub fn status(self) -> u16 {
         match self {
@@ -64,19 +64,19 @@ impl Code {
     }
 }
 
-/// A request that was refused.
+/// A failed v2 request.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{} ({cause})", code.message())]
 pub struct Error {
-    /// What kind of failure.
+    /// The error code.
     pub code: Code,
     /// The path or the comparison that failed; may be empty.
     pub cause: String,
-    /// The store's count of changes when it failed; 0 if the store was not asked.
+    /// The store's index at the time; 0 if the request never reached the store.
     pub index: u64,
 }
 
-/// The body of the answer.
+/// The response body.
 #[derive(Serialize, Deserialize)]
 struct Body<'a> {
     #[serde(rename = "errorCode")]
@@ -88,7 +88,7 @@ struct Body<'a> {
 }
 
 impl Error {
-    /// A failure at this count of changes.
+    /// Creates an error at the given store index.
     #[must_use]
     pub fn new(code: Code, cause: impl Into<String>, index: u64) -> Self {
         Self {
@@ -98,7 +98,7 @@ impl Error {
         }
     }
 
-    /// The JSON that a client is sent, without a line feed.
+    /// The JSON response body, without a trailing newline.
     #[must_use]
     pub fn to_json(&self) -> String {
         super::as_go(&Body {

@@ -1,10 +1,10 @@
-//! What happened to a key, and how a key is shown (`event.go`, `node_extern.go`).
+//! v2 events and the external representation of nodes (`event.go`, `node_extern.go`).
 
 use serde::{Deserialize, Serialize};
 
 use super::{Nanos, json};
 
-/// What was done.
+/// The operation that caused an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Action {
@@ -18,7 +18,7 @@ pub enum Action {
     Expire,
 }
 
-/// A key or directory as it is shown.
+/// A key or directory as clients see it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct NodeView {
@@ -30,19 +30,19 @@ pub struct NodeView {
     pub value: Option<String>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub dir: bool,
-    /// When it goes by itself; `None` for never.
+    /// The expiry time; `None` if it never expires.
     #[serde(with = "json::maybe_time", skip_serializing_if = "Option::is_none")]
     pub expiration: Option<Nanos>,
-    /// Seconds until then, rounded up, when this was made; 0 for never.
+    /// The remaining TTL in seconds, rounded up; 0 if it never expires.
     #[serde(skip_serializing_if = "is_zero")]
     pub ttl: i64,
-    /// What lies in a directory, if that was asked for.
+    /// A directory's children, if requested.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<NodeView>,
-    /// Count of changes at the last one.
+    /// The store index of the last change.
     #[serde(skip_serializing_if = "is_none")]
     pub modified_index: u64,
-    /// Count of changes when it was made.
+    /// The store index at creation.
     #[serde(skip_serializing_if = "is_none")]
     pub created_index: u64,
 }
@@ -56,7 +56,7 @@ fn is_none(index: &u64) -> bool {
 }
 
 impl NodeView {
-    /// Takes a prefix from all keys in it.
+    /// Strips a prefix from this key and its descendants.
     pub fn trim_prefix(&mut self, prefix: &str) {
         if let Some(rest) = self.key.strip_prefix(prefix) {
             self.key = rest.to_owned();
@@ -71,17 +71,17 @@ impl NodeView {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Event {
-    /// What was done.
+    /// The operation.
     pub action: Action,
-    /// What is there now.
+    /// The node after the operation.
     pub node: NodeView,
-    /// What was there before, if anything.
+    /// The node before the operation, if it existed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub prev_node: Option<NodeView>,
-    /// The store's count of changes.
+    /// The store's index.
     #[serde(skip)]
     pub etcd_index: u64,
-    /// Only the time to live changed: watches do not hear of it.
+    /// Only the TTL changed, so watches aren't notified.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub refresh: bool,
 }
@@ -102,13 +102,13 @@ impl Event {
         }
     }
 
-    /// Whether a key was made where none was.
+    /// Whether the event created a new key.
     #[must_use]
     pub fn is_created(&self) -> bool {
         self.action == Action::Create || (self.action == Action::Set && self.prev_node.is_none())
     }
 
-    /// The count of changes at this one.
+    /// The store index of this event.
     #[must_use]
     pub fn index(&self) -> u64 {
         self.node.modified_index

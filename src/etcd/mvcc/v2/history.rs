@@ -9,7 +9,7 @@ use super::{Action, Code, Error, Event};
 /// How many events are kept.
 pub(super) const CAPACITY: usize = 1000;
 
-/// A ring; it is stored as it lies, positions included.
+/// A ring buffer, serialised as is, including its positions.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct Queue {
@@ -47,7 +47,7 @@ impl Default for History {
 }
 
 impl History {
-    /// Says what is wrong with one that was read from a file.
+    /// Validates a deserialised history.
     pub(super) fn check(&self) -> Result<(), String> {
         let queue = &self.queue;
         let sound = queue.capacity > 0
@@ -84,8 +84,8 @@ impl History {
         }
     }
 
-    /// The first event about a key from an index on; `None` if there was none yet. The
-    /// error lacks the store's index.
+    /// The first event for a key at or after `index`; `None` if there was none yet. The error lacks
+    /// the store's index.
     pub(super) fn scan(
         &self,
         key: &str,

@@ -1,4 +1,4 @@
-//! Watches, and the events that they wait for (`watcher_hub.go`, `watcher.go`).
+//! Delivers v2 events to watches (`watcher_hub.go`, `watcher.go`).
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -10,17 +10,17 @@ use parking_lot::Mutex;
 use super::{Error, Event, history::History, path};
 use crate::Wake;
 
-/// Events that a slow watch may leave untaken; one more and it ends.
+/// A watch is closed if more than this many events are waiting.
 const UNTAKEN: usize = 100;
 
-/// What a watch has for its owner.
+/// The result of polling a watch.
 #[derive(Debug)]
 pub enum Taken {
     /// The next event.
     Event(Arc<Event>),
     /// Nothing yet.
     Nothing,
-    /// Nothing any more: it was too slow, or it was for one event and has had it.
+    /// The watch has ended: it fell behind, or it was a one-shot watch that fired.
     Ended,
 }
 
@@ -35,7 +35,7 @@ struct Inbox {
 }
 
 impl Inbox {
-    /// Takes an event if it is meant; whether it was.
+    /// Queues the event and returns true if it matches this watch.
     fn offer(&self, event: &Arc<Event>, at_its_path: bool, deleted: bool) -> bool {
         let meant = self.recursive || at_its_path || deleted;
         if !meant || event.index() < self.since {
@@ -67,7 +67,7 @@ pub(super) struct Hub {
 
 /// One watch. It ends when this is dropped.
 pub struct Watcher {
-    /// The store's count of changes when it began.
+    /// The store's index when the watch started.
     pub start_index: u64,
     key: String,
     inbox: Arc<Inbox>,
@@ -75,7 +75,7 @@ pub struct Watcher {
 }
 
 impl Watcher {
-    /// What there is now.
+    /// Polls for the next event.
     #[must_use]
     pub fn take(&self) -> Taken {
         let mut events = self.inbox.events.lock();
@@ -94,7 +94,7 @@ impl Drop for Watcher {
 }
 
 impl Hub {
-    /// Begins a watch. If an event is known already the watch has it and ends.
+    /// Starts a watch. If the history has a matching event, the watch receives only that.
     pub(super) fn watch(
         hub: &Arc<Mutex<Self>>,
         key: String,
@@ -146,12 +146,12 @@ impl Hub {
         }
     }
 
-    /// Watches that wait.
+    /// The number of active watches.
     pub(super) fn len(&self) -> usize {
         self.watches.values().map(Vec::len).sum()
     }
 
-    /// Notes an event and tells all who watch its path or one above it.
+    /// Records an event and notifies the watches on its path and all ancestors.
     pub(super) fn notify(&mut self, event: &Arc<Event>) {
         self.history.add(event.clone());
         let mut at = "/".to_owned();
@@ -162,7 +162,8 @@ impl Hub {
         }
     }
 
-    /// Tells those who watch just this path. `deleted` if it went with a directory.
+    /// Notifies the watches on exactly this path. `deleted` means it was removed with a parent
+    /// directory.
     pub(super) fn tell(&mut self, event: &Arc<Event>, at: &str, deleted: bool) {
         let Some(list) = self.watches.get_mut(at) else {
             return;

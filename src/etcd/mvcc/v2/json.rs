@@ -1,4 +1,4 @@
-//! JSON as Go's encoder writes it, and the document that raft snapshots carry.
+//! Go-compatible JSON encoding, and the v2 store's serialisation in raft snapshots.
 
 use serde::{Deserialize, Serialize};
 
@@ -19,7 +19,7 @@ fn to_text(time: Nanos) -> String {
         .to_string()
 }
 
-/// Times outside of what 64 bits of nanoseconds hold are drawn to the nearest one inside.
+/// Clamps times to the range of 64-bit nanoseconds.
 fn from_text(text: &str) -> Result<Option<Nanos>, String> {
     if text == ZERO {
         return Ok(None);
@@ -111,8 +111,7 @@ impl Store {
         .into_bytes()
     }
 
-    /// Becomes what a document holds; watches go on. Changes nothing if the document
-    /// can't be read.
+    /// Replaces the contents from a saved document, keeping the watches. On error, nothing changes.
     pub fn recover(&mut self, document: &[u8]) -> Result<(), String> {
         let read: Document<Node, History> = serde_json::from_slice(document)
             .map_err(|error| format!("the v2 store can't be read: {error}"))?;

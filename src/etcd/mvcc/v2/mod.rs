@@ -1,11 +1,9 @@
-//! The store of etcd's v2 API: a tree of keys and directories with times to live, one
-//! count of all changes, and the last thousand events
-//! (`server/etcdserver/api/v2store`, 3.5.16).
+//! The store of etcd's v2 API: a tree of keys and directories with TTLs, a global index that counts
+//! changes, and the last thousand events (`server/etcdserver/api/v2store`, 3.5.16).
 //!
-//! It lives in memory, outside the database file: it is rebuilt at start from the data of
-//! the raft snapshot, which [`Store::save`] writes, and from the log entries after it.
-//! Everything that changes it is an entry, and the time comes with the entry; what the
-//! caller's clock says only shows in how long a key has left to live.
+//! The store lives in memory, not in the database. It is rebuilt on startup from the raft
+//! snapshot's data (see [`Store::save`]) and the later log entries. Every change comes from an
+//! entry, which carries its own time; the caller's clock only affects reported TTLs.
 
 mod error;
 mod event;
@@ -27,7 +25,7 @@ pub use json::as_go;
 pub use stats::Stats;
 pub use store::{Expiry, Store};
 
-/// Nanoseconds since 1970, as log entries carry times.
+/// Nanoseconds since the Unix epoch, as used in log entries.
 pub type Nanos = i64;
 
 /// Where the members and the cluster version are kept (`StoreClusterPrefix`).

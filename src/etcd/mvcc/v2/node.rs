@@ -1,4 +1,4 @@
-//! The tree (`node.go`).
+//! The v2 store's tree of keys and directories (`node.go`).
 
 use std::collections::BTreeMap;
 
@@ -63,7 +63,7 @@ impl Node {
         (Some(expires), left / SECOND + up)
     }
 
-    /// As others see it; with all that lies below it if `recursive`.
+    /// The external representation, with all descendants if `recursive`.
     pub(super) fn view(&self, recursive: bool, now: Nanos) -> NodeView {
         let (expiration, ttl) = self.expiration(now);
         NodeView {
@@ -81,7 +81,7 @@ impl Node {
         }
     }
 
-    /// What lies in a directory, hidden ones left out, by name.
+    /// A directory's non-hidden children, sorted by name.
     pub(super) fn list(&self, recursive: bool, now: Nanos) -> Vec<NodeView> {
         self.children
             .iter()
@@ -91,7 +91,7 @@ impl Node {
             .collect()
     }
 
-    /// The node and all below it, those below first.
+    /// Visits the subtree in post-order.
     pub(super) fn walk<'a>(&'a self, visit: &mut dyn FnMut(&'a Node)) {
         for child in self.children.iter().flat_map(BTreeMap::values) {
             child.walk(visit);

@@ -1,4 +1,4 @@
-//! Paths as Go's package `path` cleans them; all of ours begin with a slash.
+//! Absolute paths, normalised like Go's `path` package.
 
 /// The shortest path that means the same: no empty parts, no `.`, no `..`.
 #[must_use]
@@ -16,7 +16,7 @@ pub fn clean(path: &str) -> String {
     format!("/{}", parts.join("/"))
 }
 
-/// A path below another.
+/// Joins two paths.
 #[must_use]
 pub fn join(above: &str, below: &str) -> String {
     clean(&format!("{above}/{below}"))
@@ -27,13 +27,12 @@ pub(super) fn split(path: &str) -> (&str, &str) {
     path.rsplit_once('/').unwrap_or(("", path))
 }
 
-/// The names on the way to a clean path.
+/// The components of a clean path.
 pub(super) fn parts(path: &str) -> impl Iterator<Item = &str> {
     path.split('/').filter(|part| !part.is_empty())
 }
 
-/// Whether what lies below `watched` on the way to `key` is hidden: a part of it begins
-/// with an underscore.
+/// Whether any component of `key` below `watched` starts with an underscore.
 pub(super) fn is_hidden(watched: &str, key: &str) -> bool {
     // A watch may lie deeper than the directory that was deleted.
     key.get(watched.len()..)

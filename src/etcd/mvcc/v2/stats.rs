@@ -1,8 +1,8 @@
-//! How many requests went well and how many did not (`stats.go`).
+//! Success and failure counters for v2 operations (`stats.go`).
 
 use serde::{Deserialize, Serialize};
 
-/// Counts since the store was made; they are stored with it.
+/// Counters since the store was created. They are persisted with it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Stats {
@@ -21,12 +21,12 @@ pub struct Stats {
     pub compare_and_delete_success: u64,
     pub compare_and_delete_fail: u64,
     pub expire_count: u64,
-    /// Watches that wait now.
+    /// The number of active watches.
     pub watchers: u64,
 }
 
 impl Stats {
-    /// As `/v2/stats/store` shows them.
+    /// The response body of `/v2/stats/store`.
     #[must_use]
     pub fn to_json(&self) -> String {
         super::as_go(self)

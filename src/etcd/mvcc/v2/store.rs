@@ -1,4 +1,4 @@
-//! The store: what is in it, and reading it (`store.go`).
+//! The v2 store and its read operations (`store.go`).
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -10,19 +10,19 @@ use super::{
 };
 use crate::Wake;
 
-/// How long what is written shall live.
+/// The TTL options of a write.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Expiry {
-    /// Until then; `None` for ever.
+    /// The expiry time; `None` never expires.
     pub at: Option<Nanos>,
-    /// Only this is written, the value stays, and watches do not hear of it.
+    /// Update only the TTL, keeping the value and not notifying watches.
     pub refresh: bool,
 }
 
 /// Keys, directories, history, watches.
 pub struct Store {
     pub(super) root: Node,
-    /// Count of all changes.
+    /// Incremented by every change.
     pub(super) index: u64,
     pub(super) stats: Stats,
     /// Everything that expires, soonest first.
@@ -45,7 +45,7 @@ impl Default for Store {
 }
 
 impl Store {
-    /// Makes the two directories that are always there, and finds what expires.
+    /// Creates the two permanent directories and indexes the nodes that have a TTL.
     pub(super) fn complete(&mut self) {
         for prefix in [CLUSTER_PREFIX, KEYS_PREFIX] {
             let name = path::split(prefix).1.to_owned();
@@ -63,13 +63,13 @@ impl Store {
         self.expiring = expiring;
     }
 
-    /// Count of all changes.
+    /// The current index, which every change increments.
     #[must_use]
     pub fn index(&self) -> u64 {
         self.index
     }
 
-    /// Whether anything expires, so that the leader must say how late it is.
+    /// Whether any node has a TTL, in which case the leader must propose SYNC entries.
     #[must_use]
     pub fn has_expiring(&self) -> bool {
         !self.expiring.is_empty()
@@ -92,7 +92,7 @@ impl Store {
         }
     }
 
-    /// How requests went so far.
+    /// The current operation counters.
     #[must_use]
     pub fn current_stats(&self) -> Stats {
         self.stats(&self.hub.lock())
@@ -116,8 +116,8 @@ impl Store {
         Ok(node)
     }
 
-    /// What is at a path; a directory with what lies in it, or all that lies below it.
-    /// Always in the order of names.
+    /// Reads a key, or a directory with its children (all descendants if `recursive`). Children are
+    /// always sorted by name.
     pub fn get(&mut self, at: &str, recursive: bool, now: Nanos) -> Result<Event, Error> {
         let at = path::clean(at);
         match self.find(&at) {
@@ -141,9 +141,8 @@ impl Store {
         }
     }
 
-    /// Waits for a change of a path, or of anything below it if `recursive`; of more
-    /// than one change if `stream`. `since` is the first index of interest; 0 for what
-    /// comes next.
+    /// Watches a path, and its descendants if `recursive`. The watch fires once unless `stream` is
+    /// set. `since` is the first index of interest; 0 means the next change.
     pub fn watch(
         &self,
         at: &str,

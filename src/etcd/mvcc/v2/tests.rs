@@ -1,4 +1,4 @@
-//! The store by itself: what each request does, and properties of any sequence of them.
+//! Tests of the v2 store: individual requests, and properties of random sequences.
 
 use std::sync::{
     Arc,

@@ -6,12 +6,13 @@ use super::{
     Action, CLUSTER_PREFIX, Code, Error, Event, Expiry, KEYS_PREFIX, Nanos, Store, node::Node, path,
 };
 
-/// Times before the year 2000 mean "never" where a key is made: JavaScript's idea of null.
+/// On creation, an expiry before the year 2000 means "never", since JavaScript turns null into such
+/// a date.
 const EARLIEST: Nanos = 946_684_800_000_000_000;
 
 type Written = Result<Arc<Event>, Error>;
 
-/// Counts a result. The reference counts some refusals as successes; those say so.
+/// Updates the counters for a result. etcd counts some failures as successes; see `lucky`.
 macro_rules! count {
     ($store:ident, $success:ident, $fail:ident, $done:expr) => {{
         let (done, counts_as_success) = $done;
@@ -29,7 +30,7 @@ fn honest<T, E>(done: Result<T, E>) -> (Result<T, E>, bool) {
     (done, success)
 }
 
-/// A refusal that the reference counts as a success.
+/// A failure that etcd counts as a success.
 fn lucky<T>(error: Error) -> (Result<T, Error>, bool) {
     (Err(error), true)
 }
@@ -54,8 +55,8 @@ fn mismatch(node: &Node, value: &str, index: u64) -> Option<String> {
 }
 
 impl Store {
-    /// Makes a key or directory where nothing is. With `unique` it gets a name of its
-    /// own below the path, in the order of such requests.
+    /// Creates a key or directory that doesn't exist yet. With `unique`, it is created under the
+    /// path with a sequential name.
     pub fn create(
         &mut self,
         at: &str,
@@ -76,7 +77,7 @@ impl Store {
         Ok(self.announce(event, false))
     }
 
-    /// Makes a key or directory, or replaces a key.
+    /// Creates a key or directory, or replaces a key.
     pub fn set(
         &mut self,
         at: &str,
@@ -155,7 +156,7 @@ impl Store {
         )
     }
 
-    /// Changes the value of a key that has not changed since it was looked at.
+    /// Sets a key if its value and index match the expected ones.
     pub fn compare_and_swap(
         &mut self,
         at: &str,
@@ -192,7 +193,7 @@ impl Store {
         }
     }
 
-    /// Removes a key, a directory that is empty if `dir`, or any if `recursive`.
+    /// Removes a key. An empty directory requires `dir`, and a non-empty one `recursive`.
     pub fn delete(&mut self, at: &str, dir: bool, recursive: bool, now: Nanos) -> Written {
         let at = path::clean(at);
         let done = if is_read_only(&at) {
@@ -216,7 +217,7 @@ impl Store {
         Ok(self.take_out(at, Action::Delete, now))
     }
 
-    /// Removes a key that has not changed since it was looked at.
+    /// Removes a key if its value and index match the expected ones.
     pub fn compare_and_delete(
         &mut self,
         at: &str,
@@ -237,7 +238,7 @@ impl Store {
         )
     }
 
-    /// Removes all whose time has come.
+    /// Removes all expired nodes.
     pub fn expire(&mut self, now: Nanos) {
         while let Some((at, key)) = self.expiring.first().cloned() {
             if at > now {
@@ -251,7 +252,7 @@ impl Store {
         }
     }
 
-    /// Makes a node with the directories on the way to it. The event is not announced.
+    /// Creates a node and any missing parents, without notifying watches.
     fn make(
         &mut self,
         at: &str,
@@ -309,7 +310,7 @@ impl Store {
         Ok(event)
     }
 
-    /// Writes a key that is there, as everyone has checked.
+    /// Overwrites a key, which must exist.
     fn rewrite(
         &mut self,
         at: &str,
@@ -339,8 +340,7 @@ impl Store {
         self.announce(event, expiry.refresh)
     }
 
-    /// Takes a node that is there out of the tree, with all below it, and tells whoever
-    /// watches any of it.
+    /// Removes an existing node and its descendants, and notifies their watches.
     fn take_out(&mut self, at: &str, action: Action, now: Nanos) -> Arc<Event> {
         self.index += 1;
         let (above, name) = path::split(at);
@@ -380,8 +380,8 @@ impl Store {
     }
 }
 
-/// What lies in a directory, made with all above it if need be; the path of the key that
-/// is in the way otherwise.
+/// Returns a directory's children, creating it and its parents if necessary. Fails with the path of
+/// a key that is in the way.
 fn directory<'a>(
     root: &'a mut Node,
     at: &str,

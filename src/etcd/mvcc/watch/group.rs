@@ -1,4 +1,4 @@
-//! Which watches want a key.
+//! Finds the watches that match a key.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -27,11 +27,10 @@ impl Keys {
     }
 }
 
-/// Number of a watch in the hub.
+/// A watch's ID within the hub.
 pub(crate) type Number = u64;
 
-/// Watches by what they want. Many clients watch the same range, so ranges are
-/// kept once each.
+/// Watches indexed by key or range. Many clients watch the same range, so each is stored once.
 #[derive(Debug, Default)]
 pub(crate) struct Group {
     keys: HashMap<Box<[u8]>, BTreeSet<Number>>,

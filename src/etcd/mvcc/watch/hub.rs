@@ -1,4 +1,4 @@
-//! All watches and what is queued for them. No history is read here.
+//! The registry of watches and their response queues. This module never reads history.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use crate::{Error, Result};
 /// `chanBufLen`).
 const QUEUE: usize = 128;
 
-/// A queued response, and whether it wants the values before.
+/// A queued response, and whether it needs `prev_kv`.
 pub(crate) struct Item {
     pub response: WatchEvents,
     pub prev_kv: bool,
@@ -55,14 +55,14 @@ impl Watch {
     }
 }
 
-/// See the module.
+/// All streams and their watches.
 #[derive(Default)]
 pub(crate) struct Hub {
     streams: HashMap<u64, Stream>,
     watches: HashMap<Number, Watch>,
-    /// Those that have seen everything.
+    /// Watches that are up to date.
     synced: Group,
-    /// Those that lag, by the revision they need next.
+    /// Unsynced watches, ordered by the next revision they need.
     lagging: BTreeSet<(i64, Number)>,
     last: u64,
 }
@@ -162,7 +162,7 @@ impl Hub {
         true
     }
 
-    /// Forgets a watch that its stream has forgotten.
+    /// Removes a watch that is already gone from its stream.
     fn remove(&mut self, number: Number) {
         let Some(watch) = self.watches.remove(&number) else {
             return;
@@ -177,14 +177,14 @@ impl Hub {
         }
     }
 
-    /// Takes at most `max` responses; and whether watches of the stream lag.
+    /// Takes up to `max` responses. The flag is true if the stream has unsynced watches.
     pub(crate) fn take(&mut self, stream: u64, max: usize) -> (Vec<Item>, bool) {
         let Some(stream) = self.streams.get_mut(&stream) else {
             return (Vec::new(), false);
         };
         let n = max.min(stream.queue.len());
         if n > 0 && stream.lagging > 0 {
-            // There is room now for what lags; whoever waits for a bell must hear one.
+            // The queue has room for unsynced watches again, so wake the consumer.
             stream.wake.wake();
         }
         (stream.queue.drain(..n).collect(), stream.lagging > 0)
@@ -237,7 +237,7 @@ impl Hub {
         }
     }
 
-    /// A watch needs history from `next` on.
+    /// Marks a watch as unsynced, starting at revision `next`.
     fn lag(&mut self, number: Number, next: i64) {
         let Some(watch) = self.watches.get_mut(&number) else {
             return;
@@ -254,7 +254,7 @@ impl Hub {
         self.lagging.insert((next, number));
     }
 
-    /// After the state was swapped, each watch looks again from where it was.
+    /// Marks all watches as unsynced after the state has been replaced.
     pub(crate) fn unsync_all(&mut self) {
         let synced: Vec<(Number, i64)> = self
             .watches
@@ -267,8 +267,8 @@ impl Hub {
         }
     }
 
-    /// Watches that lag and can be fed, oldest first: of one stream, or at most
-    /// `max` of all.
+    /// Unsynced watches with room in their queue, oldest first: one stream's, or up to `max`
+    /// overall.
     pub(crate) fn hungry(&self, stream: Option<u64>, max: usize) -> Vec<Number> {
         self.lagging
             .iter()
@@ -289,8 +289,7 @@ impl Hub {
         self.watches.get(&number)
     }
 
-    /// Tells a watch that its past is compacted, and forgets it; later, if its queue is
-    /// full.
+    /// Sends a watch the compaction response and removes it. Deferred if its queue is full.
     pub(crate) fn cut_off(&mut self, number: Number, compacted: i64) {
         if !self.push(number, Vec::new(), 0, compacted) {
             return;
@@ -303,10 +302,10 @@ impl Hub {
         self.remove(number);
     }
 
-    /// Gives a lagging watch its events before `next`; it has seen everything if `next`
-    /// is past the store's revision.
+    /// Sends an unsynced watch its events before `next`. It becomes synced if `next` is past the
+    /// store's revision.
     pub(crate) fn feed(&mut self, number: Number, events: &[Event], next: i64, revision: i64) {
-        // It was hungry when the history was read; another thread may have fed it since.
+        // Another thread may have synced the watch since the history was read.
         let Some(watch) = self.watches.get(&number).filter(|watch| !watch.synced) else {
             return;
         };

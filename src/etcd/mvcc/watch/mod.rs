@@ -1,10 +1,8 @@
-//! Watches: who wants which events, and what is ready for them
-//! (`mvcc/watchable_store.go`, `mvcc/watcher.go`).
+//! Watches and event delivery (`mvcc/watchable_store.go`, `mvcc/watcher.go`).
 //!
-//! Events go straight to watches that have seen everything before them. A watch that
-//! starts in the past, or whose stream's queue is full, lags: it gets its events from
-//! the history, a bounded part at a time, when its client takes what is queued. So a
-//! slow client costs no memory and holds nobody up.
+//! Synced watches receive events directly. A watch that starts in the past, or whose stream's queue
+//! is full, is unsynced: it catches up from history in bounded steps as its client drains the
+//! queue. So a slow client neither uses unbounded memory nor blocks others.
 
 mod group;
 mod hub;
@@ -19,14 +17,14 @@ use crate::{Result, Store};
 pub(crate) use hub::Hub;
 pub(crate) use sync::sync_step;
 
-/// Told when a stream has something to take. Called with locks held: it must do no more
-/// than wake someone, and must not call the store.
+/// Notified when a stream has responses ready. Called with locks held, so it must only wake a task
+/// and never call the store.
 pub trait Wake: Send + Sync {
-    /// [`WatchStream::take`] has something now.
+    /// Signals that [`WatchStream::take`] has responses.
     fn wake(&self);
 }
 
-/// Something for one watch of a stream.
+/// A response for one of a stream's watches.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WatchEvents {
     /// The watch; -1 for all watches of the stream (the answer to a progress
@@ -37,8 +35,8 @@ pub struct WatchEvents {
     /// For the header: the store's revision when these were gathered; 0 with
     /// `compact_revision`.
     pub revision: i64,
-    /// Not 0: the watch asked for revisions that are compacted. It is gone, and its
-    /// client must be told `canceled` with this number.
+    /// Non-zero if the requested revisions have been compacted. The watch has been removed, and the
+    /// client must be sent `canceled` with this revision.
     pub compact_revision: i64,
 }
 
@@ -54,10 +52,9 @@ impl WatchStream {
         WatchStream { store, id }
     }
 
-    /// Starts a watch. Returns its id and, for the header of the answer, the store's
-    /// revision. Key and range end are as the client sent them (an empty key means
-    /// `\0`, range end `\0` no end; id 0 picks one). `fragment` and
-    /// `progress_notify` are the server's business.
+    /// Starts a watch. Returns its id and, for the response header, the store's revision. Key and
+    /// range end are as the client sent them (an empty key means `\0`, range end `\0` no end; id 0
+    /// picks one). `fragment` and `progress_notify` are handled by the server.
     pub fn create(&self, request: &pb::WatchCreateRequest) -> Result<(i64, i64)> {
         let state = self.store.state.read();
         let id = self
@@ -68,15 +65,13 @@ impl WatchStream {
         Ok((id, state.revision))
     }
 
-    /// Stops a watch; false if there is none of that id. Nothing is taken for it
-    /// afterwards.
+    /// Cancels a watch, which then gets no more responses. Returns false if the ID is unknown.
     pub fn cancel(&self, watch_id: i64) -> bool {
         self.store.hub.lock().cancel(self.id, watch_id)
     }
 
-    /// Takes what is ready, at most `max` responses. If that is nothing, [`Wake::wake`]
-    /// tells when there is more. The value before each event is filled in where the
-    /// watch asked for it and it is not compacted.
+    /// Takes up to `max` responses. If there are none, [`Wake::wake`] is called when some arrive.
+    /// `prev_kv` is filled in if the watch requested it and it hasn't been compacted.
     pub fn take(&self, max: usize) -> Result<Vec<WatchEvents>> {
         let (mut taken, lags) = self.store.hub.lock().take(self.id, max);
         if taken.is_empty() && lags {
@@ -112,15 +107,15 @@ impl WatchStream {
         Ok(())
     }
 
-    /// Queues a progress notification for one watch, if it has seen everything.
+    /// Queues a progress notification for one watch, if it is synced.
     pub fn progress(&self, watch_id: i64) {
         let state = self.store.state.read();
         let mut hub = self.store.hub.lock();
         hub.progress(self.id, watch_id, state.revision);
     }
 
-    /// Queues a progress answer for all watches (id -1), if each has seen everything;
-    /// false if one has not, and then the caller tries again later.
+    /// Queues a progress response for the whole stream (ID -1). Returns false if any watch is
+    /// unsynced; the caller should then retry later.
     pub fn progress_all(&self) -> bool {
         let state = self.store.state.read();
         self.store.hub.lock().progress_all(self.id, state.revision)

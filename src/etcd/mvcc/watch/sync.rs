@@ -1,4 +1,4 @@
-//! Feeding watches that lag from the history.
+//! Catches unsynced watches up from history.
 
 use wire::mvccpb::{Event, event::EventType};
 
@@ -6,17 +6,17 @@ use crate::state::State;
 use crate::view::decode;
 use crate::{Result, Store};
 
-/// Watches that are fed together (etcd's `maxWatchersPerSync`).
+/// Maximum number of watches per step (etcd's `maxWatchersPerSync`).
 const WATCHES: usize = 512;
 /// Revisions that are read at once (etcd's `watchBatchMaxRevs`).
 const REVISIONS: i64 = 1000;
-/// Bytes of keys and values that are read at once, but for the last revision.
+/// Maximum bytes of keys and values per step. The last revision may exceed it.
 const BYTES: usize = 1 << 20;
 
-/// Feeds watches of one stream, or of all; true if more could be done at once.
+/// Syncs the watches of one stream, or all. Returns true if more work is ready.
 ///
-/// The state's lock is held throughout, so that nothing happens between reading the
-/// history and declaring a watch synced; that is a bounded time.
+/// The state's lock is held throughout, so that nothing happens between reading the history and
+/// declaring a watch synced. The step limits keep this short.
 pub(crate) fn sync_step(store: &Store, stream: Option<u64>) -> Result<bool> {
     let state = store.state.read();
     let hungry = {
@@ -51,7 +51,7 @@ pub(crate) fn sync_step(store: &Store, stream: Option<u64>) -> Result<bool> {
     Ok(!hub.hungry(stream, 1).is_empty())
 }
 
-/// Events from a revision on, whole revisions only; and the revision to go on with.
+/// Returns the events of whole revisions starting at `from`, and the revision to resume at.
 fn history(state: &State, from: i64) -> Result<(Vec<Event>, i64)> {
     let mut events: Vec<Event> = Vec::new();
     let mut bytes = 0;

@@ -110,7 +110,7 @@ impl Server {
         Ok(self.0.store.permit_admin(&who)?)
     }
 
-    /// Refuses those who may not read a range of keys.
+    /// Requires read access to a range of keys.
     pub async fn permit_range(
         &self,
         caller: &Caller,

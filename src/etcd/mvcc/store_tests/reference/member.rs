@@ -1,4 +1,4 @@
-//! A member of Google's etcd to compare with.
+//! Runs Google's etcd for comparison.
 
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};

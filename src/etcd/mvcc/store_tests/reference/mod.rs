@@ -1,5 +1,5 @@
-//! Google's etcd 3.5.16 as the judge: the same requests must give the same answers,
-//! the same events, the same hashes and the same file.
+//! Differential tests against etcd 3.5.16: the same requests must produce the same responses,
+//! events, hashes and file.
 
 mod dice;
 mod member;

@@ -1,4 +1,4 @@
-//! Watches of the past, here and there.
+//! Compares watches from past revisions with etcd's.
 
 use std::time::Duration;
 
