@@ -1,5 +1,5 @@
-//! Describes the v3 API for the JSON gateway, and what log entries hold for the log, from
-//! the same text from which crate `wire` generates its types from.
+//! Builds the protobuf descriptors that the JSON gateway and the request log use, from the `wire`
+//! crate's `.proto` files.
 
 use std::{env, error::Error, fs, path::Path};
 

@@ -1,13 +1,11 @@
-//! Logs in the shape of etcd 3.5 (zap's JSON encoder, `client/pkg/logutil/zap.go`).
+//! Logging in etcd 3.5's format (zap's JSON encoder, `client/pkg/logutil/zap.go`).
 //!
-//! One line is one JSON object: `level`, `ts`, optionally `logger`, `caller`,
-//! `msg`, then the fields in the order in which they were given. `caller` names
-//! the place in etcd 3.5.16 that says the same thing, because that is what an
-//! operator looks up.
+//! Each line is a JSON object: `level`, `ts`, optionally `logger`, `caller`, `msg`, then the fields
+//! in the order in which they were given. `caller` is the source location of the same message in
+//! etcd 3.5.16, because that is what an operator looks up.
 //!
-//! There is one sink a process: an `etcd` process runs one member, and the words
-//! must reach the operator from every task without a handle being passed along.
-//! Until [`install`] is called, lines from `warn` upward go to standard error.
+//! The sink is global, since a process runs one member and every task needs to log. Until
+//! [`install`] is called, `warn` and above go to standard error.
 
 mod raft;
 mod request;
@@ -30,26 +28,26 @@ use serde_json::Value;
 pub use raft::{leader_changed, raft_logger};
 pub(crate) use request::{applied, read_range, read_txn};
 
-/// How grave a line is; the order is zap's.
+/// Log severity, in zap's order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub enum Level {
-    /// For a developer.
+    /// Detail for developers.
     Debug,
-    /// For an operator who reads along.
+    /// Normal operation.
     Info,
     /// Something an operator should look at.
     Warn,
     /// Something failed.
     Error,
-    /// The reference's "this must not happen".
+    /// A condition on which etcd panics.
     Panic,
-    /// Written just before the process gives up.
+    /// Written just before the process exits.
     Fatal,
 }
 
 impl Level {
-    /// The word that stands in the line and behind `--log-level`.
+    /// The level's name in log lines and in `--log-level`.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -62,7 +60,7 @@ impl Level {
         }
     }
 
-    /// Reads a word as `--log-level` takes it; `None` for a word that zap does not know.
+    /// Parses a `--log-level` value; `None` if zap wouldn't accept it.
     #[must_use]
     pub fn parse(word: &str) -> Option<Self> {
         Some(match word {
@@ -84,7 +82,7 @@ pub enum Output {
     Stderr,
     /// Standard output (`stdout`).
     Stdout,
-    /// Appended to a file, which is made if need be.
+    /// Appended to a file, which is created if necessary.
     File(PathBuf),
     /// Thrown away (`/dev/null`).
     Nowhere,
@@ -129,7 +127,7 @@ pub fn install(level: Level, outputs: &[Output]) -> io::Result<()> {
                     .append(true)
                     .open(path)
                     .map_err(|error| {
-                        // Zap's own words for a sink that does not open.
+                        // zap's message for this error.
                         io::Error::new(
                             error.kind(),
                             format!(
@@ -155,8 +153,8 @@ pub fn enabled(level: Level) -> bool {
     level as u8 >= LEVEL.load(Ordering::Relaxed)
 }
 
-/// Turns a field's value into JSON. A value that JSON cannot hold becomes the
-/// text of the trouble, so that a log line never fails.
+/// Converts a field to JSON. If serialisation fails, the error text is used instead, so logging
+/// never fails.
 pub fn field(value: impl Serialize) -> Value {
     serde_json::to_value(value).unwrap_or_else(|error| Value::String(error.to_string()))
 }
@@ -164,7 +162,7 @@ pub fn field(value: impl Serialize) -> Value {
 /// Writes one line. Prefer the macros [`crate::debug!`], [`crate::info!`],
 /// [`crate::warn!`] and [`crate::error!`].
 ///
-/// Errors of the sink are dropped: there is nowhere left to tell them.
+/// Write errors are ignored, since there is nowhere to report them.
 pub fn write(
     level: Level,
     logger: Option<&str>,
@@ -189,7 +187,7 @@ pub fn write(
     }
 }
 
-/// Builds one line, its line feed included; pure, so that its shape is tested.
+/// Formats one line, including the newline. Pure, so that the format can be tested.
 #[must_use]
 pub fn render(
     ts: &str,
@@ -225,7 +223,7 @@ pub fn render(
     line
 }
 
-/// The present as `2006-01-02T15:04:05.000000Z0700` shows it.
+/// The current time in Go's layout `2006-01-02T15:04:05.000000Z0700`.
 fn now() -> String {
     let zoned = jiff::Zoned::now();
     let offset = if zoned.offset().is_zero() { "Z" } else { "%z" };
@@ -243,16 +241,16 @@ macro_rules! log_line {
         }
     };
 }
-/// A line for a developer.
+/// Logs at debug level.
 #[macro_export]
 macro_rules! debug { ($($rest:tt)*) => { $crate::log_line!($crate::log::Level::Debug, $($rest)*) }; }
-/// A line for an operator who reads along.
+/// Logs at info level.
 #[macro_export]
 macro_rules! info { ($($rest:tt)*) => { $crate::log_line!($crate::log::Level::Info, $($rest)*) }; }
-/// A line that an operator should look at.
+/// Logs at warn level.
 #[macro_export]
 macro_rules! warn { ($($rest:tt)*) => { $crate::log_line!($crate::log::Level::Warn, $($rest)*) }; }
-/// A line that says that something failed.
+/// Logs at error level.
 #[macro_export]
 macro_rules! error { ($($rest:tt)*) => { $crate::log_line!($crate::log::Level::Error, $($rest)*) }; }
 

@@ -1,5 +1,5 @@
-//! What the member counts and times as it works, under the names that dashboards and
-//! alerts for etcd use. The crates below have no clock: they are timed from outside.
+//! The member's metrics, named as etcd's dashboards and alerts expect. The storage crates have no
+//! clock, so they are timed from here.
 
 use std::{
     collections::HashMap,
@@ -13,7 +13,7 @@ use wire::etcdserverpb::InternalRaftRequest;
 
 use crate::metrics::{Cell, Histogram, counter, doubling, gauge, histogram};
 
-/// The process's series; the same ones for every caller.
+/// The process-wide metrics.
 pub(crate) struct Measures {
     pub(crate) wal_fsync: Histogram,
     pub(crate) wal_write: Histogram,
@@ -38,7 +38,7 @@ pub(crate) struct Measures {
     pub(crate) snapshot_in_progress: Cell,
     pub(crate) snap_db_save: Histogram,
     slow_applies: Cell,
-    /// By operation and success. A lock of its own, which the apply thread alone takes.
+    /// Keyed by operation and success. Only the apply thread takes this lock.
     applies: Mutex<HashMap<(&'static str, bool), Histogram>>,
     pub(crate) compaction_pause: Histogram,
     pub(crate) compaction_total: Histogram,
@@ -47,7 +47,7 @@ pub(crate) struct Measures {
     pub(crate) events_pending: Cell,
 }
 
-/// The series, which begin at zero with the first call.
+/// Returns the metrics, registering them on first use.
 pub(crate) fn measures() -> &'static Measures {
     static MEASURES: OnceLock<Measures> = OnceLock::new();
     MEASURES.get_or_init(Measures::new)
@@ -59,7 +59,7 @@ impl Measures {
         let level = |name, help| gauge(name, help, &[]);
         let times =
             |name, help, start, buckets| histogram(name, help, doubling(start, buckets), &[]);
-        // They are there before the first health check.
+        // Register these before the first health check.
         count(
             "etcd_server_health_success",
             "The total number of successful health checks",
@@ -243,10 +243,10 @@ fn applies(operation: &str, success: bool) -> Histogram {
     )
 }
 
-/// What the apply step came to.
+/// The result of applying an entry.
 type Outcome = Result<Response, mvcc::Error>;
 
-/// How long an entry took, and how long is too long (zero for no limit).
+/// How long an entry took, and the warning threshold (zero for none).
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Took {
     pub(crate) it: Duration,
@@ -259,7 +259,7 @@ impl Took {
     }
 }
 
-/// The reference's name of what an entry asks for (`apply.go`).
+/// etcd's name for an entry's operation (`apply.go`).
 fn operation(request: &InternalRaftRequest) -> &'static str {
     let names = [
         (request.range.is_some(), "Range"),
@@ -308,7 +308,7 @@ fn operation(request: &InternalRaftRequest) -> &'static str {
         .map_or("unknown", |(_, name)| name)
 }
 
-/// Does something and counts how long it took.
+/// Runs `work` and records its duration.
 pub(crate) fn timed<T>(histogram: &Histogram, work: impl FnOnce() -> T) -> T {
     let begun = Instant::now();
     let done = work();
@@ -316,7 +316,7 @@ pub(crate) fn timed<T>(histogram: &Histogram, work: impl FnOnce() -> T) -> T {
     done
 }
 
-/// A number that is one higher as long as this lives.
+/// A guard that increments a gauge until it is dropped.
 pub(crate) struct While(Cell);
 
 impl While {
@@ -332,10 +332,9 @@ impl Drop for While {
     }
 }
 
-/// Since when the process runs and how much it has worked: seconds since 1970, and
-/// seconds of processor time. A tick of `/proc` is a hundredth of a second.
+/// The process's start time in Unix seconds, and its CPU time. A `/proc` tick is 10 ms.
 pub(crate) fn process_times(stat: &str, boot: &str) -> Option<(u64, Duration)> {
-    // The name of the program, in parentheses, may hold blanks.
+    // The parenthesised program name may contain spaces.
     let fields: Vec<&str> = stat.rsplit_once(") ")?.1.split(' ').collect();
     let ticks = |at: usize| fields.get(at)?.parse::<u64>().ok();
     let (user, system, started) = (ticks(11)?, ticks(12)?, ticks(19)?);

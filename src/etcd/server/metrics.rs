@@ -1,7 +1,6 @@
 //! Counters, gauges and histograms with etcd's names, in Prometheus' text format.
 //!
-//! There is one registry a process, as in the reference. A series is looked up
-//! once and then counted without a lock.
+//! The registry is global, as in etcd. A series is looked up once and then updated without locking.
 
 use std::{
     collections::BTreeMap,
@@ -15,12 +14,12 @@ use std::{
 
 use parking_lot::Mutex;
 
-/// A number that goes up, or that is set.
+/// A counter or gauge.
 #[derive(Clone, Debug, Default)]
 pub struct Cell(Arc<AtomicU64>);
 
 impl Cell {
-    /// Adds to it.
+    /// Adds `n`.
     pub fn add(&self, n: u64) {
         self.0.fetch_add(n, Ordering::Relaxed);
     }
@@ -28,16 +27,16 @@ impl Cell {
     pub fn inc(&self) {
         self.add(1);
     }
-    /// Takes from it.
+    /// Subtracts `n`.
     pub fn sub(&self, n: u64) {
         // Wraps around below zero, which reading as a signed number undoes.
         self.0.fetch_sub(n, Ordering::Relaxed);
     }
-    /// Takes one away.
+    /// Subtracts one.
     pub fn dec(&self) {
         self.sub(1);
     }
-    /// Sets it.
+    /// Sets the value.
     pub fn set(&self, n: u64) {
         self.0.store(n, Ordering::Relaxed);
     }
@@ -46,7 +45,7 @@ impl Cell {
     }
 }
 
-/// How long something took, by buckets.
+/// A histogram of durations.
 #[derive(Clone, Debug)]
 pub struct Histogram(Arc<Buckets>);
 
@@ -61,7 +60,7 @@ struct Buckets {
 }
 
 impl Histogram {
-    /// Counts one occurrence.
+    /// Records one observation.
     pub fn observe(&self, took: Duration) {
         let seconds = took.as_secs_f64();
         for (bound, count) in self.0.bounds.iter().zip(&self.0.counts) {
@@ -138,12 +137,12 @@ fn cell(
         .or_insert_with(|| Series::Cell(Cell::default()))
     {
         Series::Cell(cell) => cell.clone(),
-        // A name means one kind everywhere; a cell nobody reads is better than a panic.
+        // A name should only ever have one type. If not, return a dummy rather than panic.
         Series::Histogram(_) | Series::Seconds(_) => Cell::default(),
     }
 }
 
-/// Sets the counter of seconds of this name.
+/// Sets a counter that is measured in seconds.
 pub fn set_seconds(name: &'static str, help: &'static str, to: Duration) {
     let mut registry = registry().lock();
     let family = registry.entry(name).or_insert_with(|| Family {
@@ -156,17 +155,17 @@ pub fn set_seconds(name: &'static str, help: &'static str, to: Duration) {
     family.series.insert(String::new(), Series::Seconds(cell));
 }
 
-/// The counter of this name and these labels.
+/// Gets or creates a counter.
 pub fn counter(name: &'static str, help: &'static str, pairs: &[(&str, &str)]) -> Cell {
     cell(name, "counter", help, pairs)
 }
 
-/// The gauge of this name and these labels.
+/// Gets or creates a gauge.
 pub fn gauge(name: &'static str, help: &'static str, pairs: &[(&str, &str)]) -> Cell {
     cell(name, "gauge", help, pairs)
 }
 
-/// The histogram of this name and these labels; `bounds` in seconds, rising.
+/// Gets or creates a histogram. `bounds` are in seconds, ascending.
 pub fn histogram(
     name: &'static str,
     help: &'static str,
@@ -198,7 +197,7 @@ pub fn histogram(
     }
 }
 
-/// Everything counted so far, as `/metrics` shows it.
+/// Renders all metrics for `/metrics`.
 #[must_use]
 pub fn text() -> String {
     let mut out = String::with_capacity(16 * 1024);

@@ -1,4 +1,4 @@
-//! The messages and methods of the v3 API, as their `.proto` text describes them.
+//! Descriptors of the v3 API's messages and methods, from the `.proto` files.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -26,7 +26,7 @@ pub(crate) struct Field {
     pub(crate) choice: Option<String>,
 }
 
-/// One message; its fields in the order of the text.
+/// A message type, with its fields in declaration order.
 #[derive(Debug, Default)]
 pub(crate) struct Shape {
     pub(crate) fields: Vec<Field>,
@@ -53,7 +53,7 @@ pub(crate) struct Method {
 #[derive(Debug, Default)]
 pub(crate) struct Schema {
     messages: HashMap<String, Shape>,
-    /// Names by numbers.
+    /// Each enum's value names, by number.
     enums: HashMap<String, BTreeMap<i32, String>>,
     /// By gRPC path, such as `/etcdserverpb.KV/Range`.
     methods: HashMap<String, Method>,
@@ -65,7 +65,7 @@ impl Schema {
         static SCHEMA: OnceLock<Schema> = OnceLock::new();
         SCHEMA.get_or_init(|| {
             let bytes: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/rpc.descriptors"));
-            // The bytes were made by the build from text that compiled; a test reads them.
+            // The build script generates these bytes, and a test checks that they decode.
             Self::read(&FileDescriptorSet::decode(bytes).unwrap_or_default())
         })
     }

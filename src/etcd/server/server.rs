@@ -1,7 +1,7 @@
 //! One etcd member: the raft loop, its storage, and the requests it answers.
 //!
-//! The edge (flags, TLS, gRPC, HTTP, peer transport) talks to [`Server`] and is
-//! talked to through [`Network`], [`Transport`] and [`PeerClient`].
+//! The outer layer (flags, TLS, gRPC, HTTP, peer transport) calls [`Server`], which calls back
+//! through [`Network`], [`Transport`] and [`PeerClient`].
 
 mod apply;
 mod auth;
@@ -54,10 +54,10 @@ use crate::raft::events::{Event, RaftStatus};
 use crate::token::Tokens;
 use progress::{Progress, RequestIds, Waiters};
 
-/// The version that this member claims, because it does what that release does.
+/// The etcd version that this member reports and is compatible with.
 pub const VERSION: &str = "3.5.16";
 
-/// A running member. Clones are handles on the same one.
+/// A cloneable handle to a running member.
 #[derive(Clone)]
 pub struct Server(Arc<Inner>);
 
@@ -65,13 +65,12 @@ struct Inner {
     config: Config,
     identity: Identity,
     bolt_options: bolt::Options,
-    /// The db that the store uses now, to be closed at the end.
+    /// The store's current database, kept so that it can be closed on shutdown.
     db: Mutex<bolt::Db>,
     store: Arc<Store>,
     clock: Arc<dyn Clock>,
     peers: Arc<dyn PeerClient>,
-    /// Set once, right after the member was put together: the transport needs the
-    /// member as its inbox.
+    /// Set once, right after construction: the transport needs the member as its inbox.
     transport: OnceLock<Arc<dyn Transport>>,
     progress: Arc<Progress>,
     waiters: Waiters,
@@ -79,7 +78,7 @@ struct Inner {
     tokens: Tokens,
     inbox: mpsc::Sender<Event>,
     reads: mpsc::UnboundedSender<oneshot::Sender<Result<(), EtcdError>>>,
-    /// Told when a compaction was scheduled.
+    /// Notified when a compaction is scheduled.
     compaction: Notify,
     snapshotter: wal::Snapshotter,
     v2_stats: Arc<v2_stats::Stats>,
@@ -93,7 +92,7 @@ struct Inner {
 }
 
 impl Server {
-    /// `X-Etcd-Cluster-ID`.
+    /// The cluster ID, as sent in `X-Etcd-Cluster-ID`.
     pub fn cluster_id(&self) -> u64 {
         self.0.identity.cluster_id
     }
@@ -113,7 +112,7 @@ impl Server {
         self.0.progress.lead()
     }
 
-    /// True if this member leads.
+    /// Whether this member is the leader.
     pub fn is_leader(&self) -> bool {
         self.leader() == self.id()
     }
@@ -123,7 +122,7 @@ impl Server {
         self.0.progress.lead.subscribe()
     }
 
-    /// True if this member has no vote.
+    /// Whether this member is a learner.
     pub fn is_learner(&self) -> bool {
         self.membership()
             .members
@@ -156,12 +155,12 @@ impl Server {
         self.membership().version.clone()
     }
 
-    /// The state machine, for reads that need no agreement (alarms, sizes, revision).
+    /// The state machine, for reads that need no consensus (alarms, sizes, revision).
     pub fn store(&self) -> &Arc<Store> {
         &self.0.store
     }
 
-    /// A new stream of watches; `wake` is called whenever it has something.
+    /// Creates a watch stream. `wake` is called when it has responses ready.
     pub fn watch_stream(&self, wake: Arc<dyn Wake>) -> WatchStream {
         self.0.store.watch_stream(wake)
     }
@@ -216,20 +215,19 @@ impl Server {
         }
     }
 
-    /// Waits until the member has stopped, by itself or because it was told to; why,
-    /// if it was by itself.
+    /// Waits until the member has stopped. Returns the error if it failed.
     pub async fn stopped(&self) -> Option<EtcdError> {
         self.0.stopped.cancelled().await;
         self.failure()
     }
 
-    /// Stops: no more requests, the log synced, the db committed. Returns when done.
+    /// Stops serving, syncs the WAL and commits the database. Returns when done.
     pub async fn stop(&self) {
         self.0.stopping.cancel();
         self.0.stopped.cancelled().await;
     }
 
-    /// A future that ends when the member begins to stop.
+    /// A token that is cancelled when shutdown begins.
     pub fn stopping(&self) -> CancellationToken {
         self.0.stopping.clone()
     }
@@ -238,7 +236,7 @@ impl Server {
         self.0.failure.borrow().clone()
     }
 
-    /// Stops the member because it can't go on.
+    /// Stops the member with a fatal error.
     pub(crate) fn fail(&self, error: EtcdError) {
         self.0.fail(error);
     }
@@ -257,7 +255,7 @@ impl Server {
         answer.await.map_err(|_| EtcdError::Stopped)
     }
 
-    /// What a request that ran out of time is told (`parseProposeCtxErr`).
+    /// The error for a request that timed out (`parseProposeCtxErr`).
     pub(crate) fn timeout_error(&self, started: u64) -> EtcdError {
         use std::sync::atomic::Ordering;
         let elected = self.0.progress.elected.load(Ordering::Relaxed);

@@ -1,8 +1,8 @@
-//! The version that this server speaks: that of its reference.
+//! The etcd version that this server is compatible with.
 
-/// What peers and clients are told (`api/version/version.go`).
+/// The version reported to peers and clients (`api/version/version.go`).
 pub const VERSION: &str = "3.5.16";
-/// The oldest cluster that a member of this version works in.
+/// The oldest cluster version that this server supports.
 pub const MIN_CLUSTER_VERSION: &str = "3.0.0";
 
 /// Major and minor number of a version, for comparisons.

@@ -1,4 +1,5 @@
-//! Where a member that listens everywhere is found (`embed.Config.UpdateDefaultClusterFromName`).
+//! Default advertise URLs for a member that listens on all addresses
+//! (`embed.Config.UpdateDefaultClusterFromName`).
 
 use super::{
     parse::Values,
@@ -6,18 +7,18 @@ use super::{
     url::{Url, split_host_port},
 };
 
-/// The advertised URLs with what each of them follows.
+/// Each advertise flag and its corresponding listen flag.
 const PAIRS: [(&str, &str); 2] = [
     ("initial-advertise-peer-urls", "listen-peer-urls"),
     ("advertise-client-urls", "listen-client-urls"),
 ];
 
 impl Values {
-    /// Puts the machine's own host into advertised URLs that are the default ones, where
-    /// the member listens on 0.0.0.0; whether there was one.
+    /// If the member listens on 0.0.0.0, substitutes `host` into the default advertise URLs.
+    /// Returns whether any changed.
     ///
     /// # Errors
-    /// The host makes no URL.
+    /// `host` doesn't form a valid URL.
     pub fn advertise(&mut self, host: &str) -> Result<bool, String> {
         let mut used = false;
         for (advertised, listened) in PAIRS {
@@ -31,7 +32,7 @@ impl Values {
             if self.text(advertised) != flag.default {
                 continue;
             }
-            // A client URL that nobody gave is refused later, as it should be.
+            // A missing client URL is rejected later.
             if advertised == "advertise-client-urls" && !self.is_set(advertised) {
                 continue;
             }

@@ -1,5 +1,5 @@
-//! What the flags add up to: the checks of `embed.Config.Validate`, and the
-//! settings of each part of the server.
+//! Validates the flags like `embed.Config.Validate`, and turns them into settings for each part of
+//! the server.
 
 use std::{path::PathBuf, time::Duration};
 
@@ -17,13 +17,13 @@ use crate::{
 /// `etcd` refuses an election timeout above this, in milliseconds.
 const MAX_ELECTION_MS: u64 = 50_000;
 const DEFAULT_PEER_URL: &str = "http://localhost:2380";
-/// The least that `--raft-read-timeout` and `--raft-write-timeout` can be.
+/// The minimum for `--raft-read-timeout` and `--raft-write-timeout`.
 const MIN_RAFT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// All settings of one `etcd` process.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// The member's.
+    /// The member's configuration.
     pub server: Config,
     /// `--listen-peer-urls`.
     pub listen_peer: Vec<Url>,
@@ -37,7 +37,7 @@ pub struct Options {
     pub client_tls: TlsInfo,
     /// Certificates of the peer port, and of this member as a peer's client.
     pub peer_tls: TlsInfo,
-    /// `--auto-tls`: without a certificate for the client port the member makes one.
+    /// `--auto-tls`: generate a certificate for the client port if none is given.
     pub auto_tls: bool,
     /// `--peer-auto-tls`: the same for the peer port.
     pub peer_auto_tls: bool,
@@ -45,7 +45,7 @@ pub struct Options {
     pub self_signed_years: u64,
     /// `--cipher-suites`, as given.
     pub cipher_suites: Vec<String>,
-    /// `--metrics=extensive`: it is measured how long calls take.
+    /// `--metrics=extensive`: record gRPC latency histograms.
     pub extensive_metrics: bool,
     /// `--max-concurrent-streams`.
     pub max_concurrent_streams: u32,
@@ -75,23 +75,23 @@ pub struct Options {
     pub auto_compaction_mode: String,
     /// Whether `--data-dir` was empty and its default is used.
     pub data_dir_defaulted: bool,
-    /// Things worth a warning that don't keep the server from starting.
+    /// Non-fatal problems to log at startup.
     pub warnings: Vec<(&'static str, String)>,
 }
 
-/// How to log; needed before anything else can be said.
+/// Logging settings, which are needed before anything can be logged.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Logging {
     /// The lowest level written.
     pub level: Level,
-    /// Where to.
+    /// The log destinations.
     pub outputs: Vec<Output>,
 }
 
 /// Reads `--logger`, `--log-level` and `--log-outputs` (`embed.Config.setupLogging`).
 ///
 /// # Errors
-/// The reference's texts.
+/// An invalid value, with etcd's message.
 pub fn logging(values: &Values) -> Result<Logging, String> {
     match values.text("logger") {
         "zap" => {}
@@ -127,8 +127,7 @@ pub fn logging(values: &Values) -> Result<Logging, String> {
     Ok(Logging { level, outputs })
 }
 
-/// Looks for flags that this server knows but does not implement, set to something that
-/// would matter: refuses them or notes that nothing comes of them.
+/// Rejects or warns about unimplemented flags that are set to a non-default value.
 fn check_support(
     values: &Values,
     warnings: &mut Vec<(&'static str, String)>,
@@ -156,7 +155,7 @@ impl Options {
     /// Checks the values as etcd does and refuses what is not implemented.
     ///
     /// # Errors
-    /// One sentence, the reference's where it has one.
+    /// An invalid or unsupported setting, with etcd's message if there is one.
     pub fn from_values(values: &Values) -> Result<Self, String> {
         let mut warnings = Vec::new();
         check_support(values, &mut warnings)?;
@@ -394,7 +393,7 @@ fn compaction(values: &Values) -> Result<AutoCompaction, String> {
     };
     Ok(match (amount, mode) {
         (0, _) => AutoCompaction::Off,
-        // The reference takes the nanoseconds for a number of revisions.
+        // etcd interprets the nanoseconds as a number of revisions.
         (nanos, "revision") => AutoCompaction::Revision(nanos),
         (nanos, _) => AutoCompaction::Periodic(to_duration(nanos)),
     })
@@ -462,7 +461,7 @@ fn tls_info(
     }
 }
 
-/// `--initial-cluster`, or what its default becomes for a member of another name.
+/// `--initial-cluster`, with the default adjusted to the member's name.
 fn initial_cluster(
     values: &Values,
     name: &str,
@@ -481,7 +480,7 @@ fn initial_cluster(
     url::parse_cluster(&text).map_err(|error| format!("error setting up initial cluster: {error}"))
 }
 
-/// The period of progress notes, at least 100 ms, 10 minutes if not given.
+/// The progress notification interval: at least 100 ms, and 10 minutes by default.
 fn progress_interval(values: &Values, warnings: &mut Vec<(&'static str, String)>) -> Duration {
     const LEAST: Duration = Duration::from_millis(100);
     match to_duration(values.nanos("experimental-watch-progress-notify-interval")) {

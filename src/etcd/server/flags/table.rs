@@ -1,12 +1,12 @@
 //! Every flag of etcd 3.5.16 (`server/etcdmain/config.go`): its kind, its
 //! default, and what this server does when it is set to something else.
 
-/// What a flag's value looks like.
+/// The type of a flag's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// Any text.
     Text,
-    /// `true` or `false`; may stand without a value.
+    /// `true` or `false`; the value is optional.
     Bool,
     /// A number from 0 to 2^64-1.
     Uint,
@@ -22,18 +22,18 @@ pub enum Kind {
     Words,
     /// One of a few words; the first is the default.
     OneOf(&'static [&'static str]),
-    /// Taken and ignored since etcd 2, with a warning.
+    /// Accepted and ignored since etcd 2, with a warning.
     Ignored,
 }
 
-/// What happens when a flag is set to something else than its default.
+/// What happens when a flag is set to something other than its default.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Support {
     /// The server does what the flag says.
     Full,
     /// Every valid value means the same here; the text says why.
     NoDifference(&'static str),
-    /// The server starts and warns that nothing comes of it; the text says why.
+    /// The server starts and warns that the flag has no effect; the text says why.
     Warned(&'static str),
     /// The server refuses to start; the text says why.
     Refused(&'static str),

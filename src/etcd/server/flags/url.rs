@@ -1,5 +1,5 @@
-//! URLs as etcd's flags take them (`client/pkg/types/urls.go`): a scheme and
-//! `host:port`, or a socket path, and nothing else.
+//! URLs in etcd's flags (`client/pkg/types/urls.go`): a scheme and `host:port`, or a socket path,
+//! and nothing else.
 
 use std::{fmt, net::IpAddr};
 
@@ -10,7 +10,7 @@ pub struct Url {
     pub scheme: String,
     /// `host:port`; for a socket the part before the path, often empty.
     pub host: String,
-    /// Empty, but for sockets.
+    /// Empty except for Unix sockets.
     pub path: String,
 }
 
@@ -24,7 +24,7 @@ impl Url {
     /// Reads one URL.
     ///
     /// # Errors
-    /// The reference's text when the scheme is another, the port is missing or a path is there.
+    /// The scheme is unsupported, the port is missing, or there is a path. The message is etcd's.
     pub fn parse(text: &str) -> Result<Self, String> {
         let text = text.trim();
         let (scheme, rest) = split_scheme(text)?;
@@ -64,13 +64,13 @@ impl Url {
         Ok(url)
     }
 
-    /// Whether TLS is spoken there.
+    /// Whether the scheme uses TLS.
     #[must_use]
     pub fn is_secure(&self) -> bool {
         matches!(self.scheme.as_str(), "https" | "unixs")
     }
 
-    /// Whether it names a socket in the file system.
+    /// Whether this is a Unix socket.
     #[must_use]
     pub fn is_unix(&self) -> bool {
         matches!(self.scheme.as_str(), "unix" | "unixs")
@@ -113,7 +113,7 @@ pub fn split_host_port(text: &str) -> Option<(&str, &str)> {
     (!host.contains([':', '[', ']'])).then_some((host, port))
 }
 
-/// Reads a comma-separated list, sorted as the reference sorts it, each URL once.
+/// Parses a comma-separated list, deduplicated and sorted as in etcd.
 ///
 /// # Errors
 /// As [`Url::parse`].
@@ -133,7 +133,7 @@ pub fn strings(urls: &[Url]) -> Vec<String> {
     urls.iter().map(ToString::to_string).collect()
 }
 
-/// Refuses a URL to listen on whose host is not an address (`embed.checkBindURLs`).
+/// Rejects a listen URL whose host isn't an IP address (`embed.checkBindURLs`).
 ///
 /// # Errors
 /// The reference's text, which names the URL.
@@ -147,7 +147,7 @@ pub fn check_bind(urls: &[Url]) -> Result<(), String> {
     Ok(())
 }
 
-/// Refuses a URL to advertise that has no host (`embed.checkHostURLs`).
+/// Rejects an advertise URL that has no host (`embed.checkHostURLs`).
 ///
 /// # Errors
 /// The reference's text, which names the URL.

@@ -1,9 +1,9 @@
-//! Answers in the shape of Go's `net/http`.
+//! HTTP responses that match those of Go's `net/http`.
 
 use axum::{body::Body, response::Response};
 use http::{HeaderValue, StatusCode, header};
 
-/// What Go's `http.Error` writes: a sentence and a line feed.
+/// Like Go's `http.Error`: the message and a newline.
 #[must_use]
 pub fn error(status: StatusCode, text: &str) -> Response {
     let mut answer = Response::new(Body::from(format!("{text}\n")));
@@ -20,13 +20,13 @@ pub fn error(status: StatusCode, text: &str) -> Response {
     answer
 }
 
-/// Go's answer for a path that nobody handles.
+/// Go's 404 response.
 #[must_use]
 pub fn not_found() -> Response {
     error(StatusCode::NOT_FOUND, "404 page not found")
 }
 
-/// Go's answer for a path that is elsewhere.
+/// Go's permanent redirect.
 #[must_use]
 pub fn moved(to: &'static str) -> Response {
     let body = format!("<a href=\"{to}\">Moved Permanently</a>.\n\n");
@@ -38,7 +38,7 @@ pub fn moved(to: &'static str) -> Response {
     answer
 }
 
-/// Says which method would have been right.
+/// A 405 response that lists the allowed methods.
 #[must_use]
 pub fn wrong_method(allowed: &'static str) -> Response {
     let mut answer = error(StatusCode::METHOD_NOT_ALLOWED, "Method Not Allowed");
@@ -58,7 +58,7 @@ pub fn ok(content_type: &'static str, body: impl Into<Body>) -> Response {
     answer
 }
 
-/// Only a status.
+/// A response without a body.
 #[must_use]
 pub fn status(status: StatusCode) -> Response {
     let mut answer = Response::new(Body::empty());

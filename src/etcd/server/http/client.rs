@@ -20,7 +20,7 @@ pub struct ClientHandler {
     pub grpc: Option<Router>,
     /// Whether HTTP is served here; not if `--listen-client-http-urls` has a port of its own.
     pub http: bool,
-    /// JSON over HTTP for gRPC; `None` without `--enable-grpc-gateway`.
+    /// The gRPC JSON gateway; `None` without `--enable-grpc-gateway`.
     pub gateway: Option<Gateway>,
     /// The v2 API; `None` without `--enable-v2`.
     pub v2: Option<V2Handler>,
@@ -41,7 +41,7 @@ pub fn is_grpc(request: &Request) -> bool {
             .is_some_and(|value| value.starts_with("application/grpc"))
 }
 
-/// Hands a request to a router that answers everything.
+/// Passes a request to an infallible router.
 pub async fn call(router: &Router, request: Request) -> Response {
     match router.clone().oneshot(request).await {
         Ok(response) => response,
@@ -49,14 +49,13 @@ pub async fn call(router: &Router, request: Request) -> Response {
     }
 }
 
-/// Answers a gRPC call and counts it, wherever it came from: the reference's JSON gateway
-/// is a gRPC client too.
+/// Handles a gRPC call and records its metrics. Gateway calls count too, as in etcd.
 pub async fn call_grpc(grpc: &Router, request: Request) -> Response {
     let answer = |request| async { worded(call(grpc, request).await) };
     grpc_counts::counted(request, answer).await
 }
 
-/// Gives a request that is too long the code and the words of Go's gRPC.
+/// Rewrites the "message too large" error to match grpc-go's code and text.
 #[must_use]
 fn worded(mut response: Response) -> Response {
     let headers = response.headers_mut();
@@ -136,9 +135,9 @@ impl ClientHandler {
             None => request,
         };
         match path.as_str() {
-            // Go's server sends whoever leaves the slash out to the folder.
+            // Go's mux redirects to the path with a trailing slash.
             "/v3" if self.gateway.is_some() => answer::moved("/v3/"),
-            // The reference leaves these away with the v2 API.
+            // etcd doesn't serve these when the v2 API is enabled.
             path if self.v2.is_some()
                 && (path.starts_with("/livez") || path.starts_with("/readyz")) =>
             {
@@ -154,8 +153,7 @@ impl ClientHandler {
         }
     }
 
-    /// Without TLS, a web page could reach a member on the same machine under a
-    /// name of its own; the reference calls this CVE-2018-5702.
+    /// Checks the `Host` header of non-TLS requests, to prevent DNS rebinding (CVE-2018-5702).
     fn refuse_host(&self, request: &Request) -> Option<Response> {
         let secure = request
             .extensions()

@@ -1,4 +1,4 @@
-//! What `/metrics` reads from the member and from the system when it is asked.
+//! Gauges that are sampled from the member and the system on each `/metrics` request.
 
 use std::fs;
 
@@ -9,7 +9,7 @@ use crate::{
     version::VERSION,
 };
 
-/// Counts changes of the leader, and tells them, until the member stops.
+/// Counts and logs leader changes until the member stops.
 pub async fn follow_leader(server: Server) {
     let changes = counter(
         "etcd_server_leader_changes_seen_total",
@@ -34,7 +34,7 @@ pub async fn follow_leader(server: Server) {
     }
 }
 
-/// Sets the counters of what was done on the keyspace, which the store counts.
+/// Exports the store's operation counters.
 fn operations(done: &mvcc::Operations) {
     let set = |name: &'static str, help: &'static str, n: u64| counter(name, help, &[]).set(n);
     set(
@@ -70,9 +70,9 @@ fn operations(done: &mvcc::Operations) {
     .set(done.put_bytes);
 }
 
-/// Sets every gauge to the present.
+/// Updates all gauges.
 pub fn refresh(server: &Server) {
-    // Those that nothing has counted yet stand at zero.
+    // Register the series, so that unused ones show as zero.
     measures();
     let yes = |name: &'static str, help: &'static str, on: bool| {
         gauge(name, help, &[]).set(u64::from(on))
@@ -264,7 +264,7 @@ fn octets() {
     }
 }
 
-/// A number of a table whose lines come in twos: names, then numbers.
+/// Reads a value from a table of line pairs: column names, then numbers.
 fn column_of(text: &str, table: &str, column: &str) -> Option<u64> {
     let mut lines = text.lines().filter(|line| line.starts_with(table));
     let at = lines.next()?.split(' ').position(|name| name == column)?;

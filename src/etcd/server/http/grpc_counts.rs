@@ -1,5 +1,5 @@
-//! Counts gRPC calls by service, method and how they ended, as the reference's
-//! interceptors do (`go-grpc-prometheus`).
+//! Counts gRPC calls by service, method and status code, as the reference's interceptors do
+//! (`go-grpc-prometheus`).
 
 use std::{
     pin::Pin,
@@ -17,8 +17,7 @@ use tonic::Code;
 
 use crate::metrics::{Cell, counter, histogram};
 
-/// Methods whose client or server streams, with the ends of their services' names; all
-/// others are unary.
+/// The streaming methods, with their short service names. All others are unary.
 const STREAMS: &[(&str, &str, &str)] = &[
     ("Watch", "Watch", "bidi_stream"),
     ("Lease", "LeaseKeepAlive", "bidi_stream"),
@@ -27,15 +26,15 @@ const STREAMS: &[(&str, &str, &str)] = &[
     ("Health", "Watch", "server_stream"),
 ];
 
-/// Whether it is measured how long calls take (`--metrics=extensive`).
+/// Whether to record call latency (`--metrics=extensive`).
 static TIMED: AtomicBool = AtomicBool::new(false);
 
-/// Measures from now on how long calls take.
+/// Enables latency histograms.
 pub(crate) fn time_calls() {
     TIMED.store(true, Ordering::Relaxed);
 }
 
-/// One call on its way.
+/// A call in progress.
 struct Call {
     service: String,
     method: String,
@@ -44,8 +43,8 @@ struct Call {
 }
 
 impl Call {
-    /// Counts its beginning. `None` if the path is of none of the services: clients
-    /// can say anything, and each path would have a series of its own.
+    /// Counts the start of a call. Returns `None` for an unknown path, so that clients can't create
+    /// unlimited series.
     fn begin(path: &str) -> Option<Self> {
         let (service, method) = path.strip_prefix('/')?.split_once('/')?;
         let known = [
@@ -129,19 +128,19 @@ impl Call {
 
 impl Drop for Call {
     fn drop(&mut self) {
-        // The client has gone before the end was sent.
+        // The client disconnected before the call finished.
         self.end(Code::Cancelled);
     }
 }
 
-/// Messages that go by: each has five bytes before it, a flag and its length.
+/// Counts the messages in a byte stream. Each has a five-byte prefix: a flag and the length.
 struct Messages {
     count: Cell,
     bytes: Cell,
     head: [u8; 5],
-    /// Bytes of the head that were seen.
+    /// Prefix bytes seen so far.
     seen: usize,
-    /// Bytes of the message that are to come.
+    /// Bytes left in the current message.
     left: usize,
 }
 
@@ -240,7 +239,7 @@ impl hyper::body::Body for Received {
     }
 }
 
-/// A body that tells how the call ended.
+/// A response body that records the call's status.
 struct Counted {
     body: Body,
     call: Call,
@@ -276,7 +275,7 @@ impl hyper::body::Body for Counted {
     }
 }
 
-/// Counts a call that `answer` answers.
+/// Runs `answer` and records the call's metrics.
 pub(super) async fn counted<F: Future<Output = Response>>(
     request: Request,
     answer: impl FnOnce(Request) -> F,

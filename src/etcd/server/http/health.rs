@@ -1,4 +1,4 @@
-//! `/health`, `/livez`, `/readyz` (`etcdhttp/health.go`).
+//! The `/health`, `/livez` and `/readyz` endpoints (`etcdhttp/health.go`).
 
 use std::collections::BTreeSet;
 
@@ -61,7 +61,7 @@ const READYZ: &[Check] = &[
     Check::LinearizableRead,
 ];
 
-/// Answers if the path is one of these.
+/// Handles a health request; `None` for any other path.
 pub async fn answer(server: &Server, method: &Method, path: &str, query: &str) -> Option<Response> {
     let (kind, rest) = match path.strip_prefix('/')?.split_once('/') {
         Some((kind, rest)) => (kind, Some(rest)),
@@ -244,7 +244,7 @@ async fn unhealthy(server: &Server, excluded: &BTreeSet<String>, serializable: b
 
 async fn read(server: &Server, serializable: bool) -> Result<(), EtcdError> {
     let request = RangeRequest {
-        // The reference reads an empty key, which only its inside lets pass.
+        // etcd reads the empty key, which only its internal API allows.
         key: Bytes::from_static(b"\0"),
         keys_only: true,
         limit: 1,
@@ -257,7 +257,7 @@ async fn read(server: &Server, serializable: bool) -> Result<(), EtcdError> {
     )
     .await
     {
-        // It came as far as the question who asks: that is healthy.
+        // An auth error still shows that the member is healthy.
         Ok(Err(EtcdError::State(mvcc::Error::UserEmpty | mvcc::Error::PermissionDenied))) => Ok(()),
         Ok(read) => read.map(drop),
         Err(_) => Err(EtcdError::Timeout),

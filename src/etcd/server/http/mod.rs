@@ -1,4 +1,4 @@
-//! What is served over HTTP.
+//! The HTTP listeners and handlers.
 
 pub mod answer;
 pub mod client;

@@ -1,5 +1,5 @@
-//! What the peer port answers besides raft itself (`etcdhttp/peer.go`,
-//! `lease/leasehttp/http.go`, `etcdserver/corrupt.go`).
+//! The peer port's non-raft endpoints (`etcdhttp/peer.go`, `lease/leasehttp/http.go`,
+//! `etcdserver/corrupt.go`).
 
 use std::sync::Arc;
 
@@ -17,15 +17,15 @@ use crate::{
     version::VERSION,
 };
 
-/// The most that a question may hold, in bytes.
+/// Maximum request size in bytes.
 const QUESTION_LIMIT: usize = 1024 * 1024;
 
-/// Answers peers.
+/// The peer port's HTTP handler.
 #[derive(Clone)]
 pub struct PeerHandler {
     /// The member.
     pub server: Server,
-    /// Raft's part of the paths.
+    /// Serves the `/raft` paths.
     pub transport: Arc<RaftTransport>,
 }
 
@@ -153,7 +153,7 @@ impl PeerHandler {
         match self.server.hash_kv(revision).await {
             Ok(hash) => {
                 let revision = hash.header.as_ref().map_or(0, |header| header.revision);
-                // Go leaves out what is zero.
+                // Go omits zero values.
                 let mut json = serde_json::json!({ "header": { "revision": revision } });
                 if hash.hash != 0 {
                     json["hash"] = hash.hash.into();
@@ -163,7 +163,7 @@ impl PeerHandler {
                 }
                 answer::ok("application/json", json.to_string())
             }
-            // Peers look for the words of the inner error.
+            // Peers match on the internal error's text.
             Err(error) => {
                 let text = error.to_string();
                 let text = text.strip_prefix("etcdserver: ").unwrap_or(&text);

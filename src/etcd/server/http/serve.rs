@@ -1,5 +1,4 @@
-//! Listeners, and connections with or without TLS that speak HTTP/1.1 or HTTP/2,
-//! whichever the client begins with.
+//! Listeners and connections: optional TLS, and automatic detection of HTTP/1.1 or HTTP/2.
 
 use std::{
     io,
@@ -36,7 +35,7 @@ const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
 /// Queue of connections that are not accepted yet.
 const BACKLOG: u32 = 1024;
 
-/// Socket options of flags.
+/// Socket options set by flags.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SocketOptions {
     /// `--socket-reuse-port`.
@@ -45,11 +44,11 @@ pub struct SocketOptions {
     pub reuse_address: bool,
 }
 
-/// Where connections come in.
+/// A listening socket.
 pub enum Listener {
     /// TCP.
     Tcp(TcpListener),
-    /// A socket in the file system, removed at the end.
+    /// A Unix socket, whose file is removed on drop.
     Unix(UnixListener, PathBuf),
 }
 
@@ -79,7 +78,7 @@ impl Drop for Listener {
 /// Listens at a URL.
 ///
 /// # Errors
-/// As Go words it: `listen tcp 127.0.0.1:2379: bind: address already in use`.
+/// Go's message, such as: `listen tcp 127.0.0.1:2379: bind: address already in use`.
 pub async fn bind(url: &Url, options: SocketOptions) -> io::Result<Listener> {
     if url.is_unix() {
         let path = format!("{}{}", url.host, url.path);
@@ -103,7 +102,7 @@ pub async fn bind(url: &Url, options: SocketOptions) -> io::Result<Listener> {
         .await
         .map_err(|error| wrapped("lookup", &error))?
         .collect();
-    // "localhost" is the IPv4 one, as for Go.
+    // Prefer IPv4 for "localhost", as Go does.
     addresses.sort_by_key(SocketAddr::is_ipv6);
     let address = *addresses
         .first()
@@ -127,12 +126,12 @@ pub async fn bind(url: &Url, options: SocketOptions) -> io::Result<Listener> {
         .map_err(|error| wrapped("bind", &error))
 }
 
-/// The certificates of a listener and what it checks of a client's.
+/// A listener's TLS configuration and client certificate checks.
 #[derive(Clone)]
 pub struct TlsEndpoint {
     acceptor: TlsAcceptor,
     check: Arc<PeerCheck>,
-    /// `client` or `peer`; stands in the log.
+    /// `client` or `peer`, for logging.
     what: &'static str,
 }
 
@@ -150,7 +149,7 @@ impl TlsEndpoint {
     }
 }
 
-/// HTTP/2 settings of flags.
+/// HTTP/2 settings from the flags.
 #[derive(Clone, Copy, Debug)]
 pub struct Http2 {
     /// `--max-concurrent-streams`.
@@ -159,25 +158,25 @@ pub struct Http2 {
     pub keepalive: Option<(Duration, Duration)>,
 }
 
-/// Stops a server in two steps: `graceful` lets requests under way finish,
-/// `now` cuts every connection.
+/// Stops a server in two steps: `graceful` lets requests in flight finish, `now` closes every
+/// connection.
 #[derive(Clone, Debug, Default)]
 pub struct Stop {
-    /// No new connections and requests.
+    /// Stops accepting connections and requests.
     pub graceful: CancellationToken,
-    /// No connections at all.
+    /// Closes all connections.
     pub now: CancellationToken,
 }
 
-/// What a request came over; found in its extensions.
+/// Details of a request's connection, stored in its extensions.
 #[derive(Clone, Debug, Default)]
 pub struct Remote {
     /// The client's address; empty for a socket.
     pub address: String,
-    /// Whether TLS was spoken.
+    /// Whether the connection uses TLS.
     pub secure: bool,
-    /// The common name in the client's certificate, whose chain was checked; empty if it
-    /// has none. `None` without a certificate.
+    /// The common name in the verified client certificate; empty if it has none. `None` without a
+    /// certificate.
     pub common_name: Option<String>,
 }
 
@@ -208,7 +207,7 @@ pub async fn serve(
             }
             Err(error) => {
                 crate::warn!("embed/etcd.go:882", "failed to accept a connection", "error" => go::errno(&error));
-                // Most often no descriptors are left; closing connections brings some back.
+                // Usually we are out of file descriptors; wait for connections to close.
                 tokio::time::sleep(Duration::from_millis(50)).await;
             }
         }
@@ -240,7 +239,7 @@ fn builder(http2: Http2) -> auto::Builder<TokioExecutor> {
     builder
         .http1()
         .timer(TokioTimer::new())
-        // As Go writes them; nothing but people's eyes cares.
+        // Match Go's header capitalisation. This is only cosmetic.
         .title_case_headers(true)
         .header_read_timeout(HEAD_TIMEOUT);
     let mut settings = builder.http2();
@@ -330,7 +329,7 @@ impl Connections {
         let mut finishing = false;
         loop {
             tokio::select! {
-                // How a connection ends is the client's business.
+                // Connection errors aren't worth reporting.
                 _ = &mut connection => return,
                 () = self.stop.graceful.cancelled(), if !finishing => {
                     finishing = true;
@@ -342,7 +341,7 @@ impl Connections {
     }
 }
 
-/// The common name of the client's certificate; of several, the last, as Go reads it.
+/// The client certificate's common name. If there are several, the last wins, as in Go.
 fn common_name(session: &rustls::ServerConnection) -> Option<String> {
     let certificate = session.peer_certificates()?.first()?;
     let (_, certificate) = X509Certificate::from_der(certificate).ok()?;

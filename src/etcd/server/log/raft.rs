@@ -1,5 +1,5 @@
-//! The raft crate's lines in etcd's words, so that what an operator looks for
-//! ("became leader at term 3") is there.
+//! Translates the `raft` crate's log messages into etcd's, so that operators find the lines they
+//! expect ("became leader at term 3").
 
 use std::{
     fmt,
@@ -12,7 +12,7 @@ use super::{Level, enabled, write};
 
 const CALLER: &str = "etcdserver/zap_raft.go:77";
 
-/// The term of the newest line that named one. A process runs one member.
+/// The last term seen in a log record. Global, since a process runs one member.
 static TERM: AtomicU64 = AtomicU64::new(0);
 
 /// A logger for the raft crate of the member with this ID.
@@ -20,7 +20,7 @@ pub fn raft_logger(id: u64) -> slog::Logger {
     slog::Logger::root(RaftDrain { id }, slog::o!())
 }
 
-/// Says that another member leads now; 0 stands for nobody.
+/// Logs a leader change; 0 means no leader.
 pub fn leader_changed(id: u64, before: u64, now: u64) {
     let term = TERM.load(Ordering::Relaxed);
     let message = match (before, now) {
@@ -73,7 +73,7 @@ fn remember_term(message: &str) {
     }
 }
 
-/// What goes with a line of the raft crate.
+/// The key-value pairs of a raft log record.
 #[derive(Default)]
 struct Pairs(Vec<(String, String)>);
 
@@ -203,7 +203,7 @@ fn configuration(debug: &str) -> String {
     format!("voters=({voters}){learners}")
 }
 
-/// Members' IDs in hexadecimal: no other number of raft is that big.
+/// Rewrites member IDs in hexadecimal. No other raft number is as large.
 fn long_ids(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     let mut rest = text;

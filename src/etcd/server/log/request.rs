@@ -1,7 +1,6 @@
-//! Requests that took long or failed, as the reference's log shows them
-//! (`etcdserver/util.go`, `api/etcdserverpb/raft_internal_stringer.go`, 3.5.16): in
-//! protobuf's text format, with the size of a value in the place of the value, and
-//! without passwords.
+//! Logs slow and failed requests as etcd does (`etcdserver/util.go`,
+//! `api/etcdserverpb/raft_internal_stringer.go`, 3.5.16): in protobuf's text format, with values
+//! replaced by their sizes, and without passwords.
 
 use std::{fmt::Write as _, time::Duration};
 
@@ -22,7 +21,7 @@ use crate::{
     server::EtcdError,
 };
 
-/// Notes an entry that was applied, if that took too long or failed.
+/// Logs an applied entry if it was slow or failed.
 pub(crate) fn applied(
     request: &InternalRaftRequest,
     outcome: &Result<Response, mvcc::Error>,
@@ -57,7 +56,7 @@ pub(crate) fn applied(
     }
 }
 
-/// Notes a read of keys that took too long, the wait for the leader included.
+/// Logs a slow range request. The time includes waiting for the read index.
 pub(crate) fn read_range(
     request: &pb::RangeRequest,
     outcome: &Result<pb::RangeResponse, EtcdError>,
@@ -86,7 +85,7 @@ pub(crate) fn read_range(
     }
 }
 
-/// Notes a transaction that only reads and took too long.
+/// Logs a slow read-only transaction.
 pub(crate) fn read_txn(
     request: &pb::TxnRequest,
     outcome: &Result<pb::TxnResponse, EtcdError>,
@@ -143,7 +142,7 @@ fn too_long(took: Took, prefix: &str, request: &str, response: &str, error: Opti
     );
 }
 
-/// What the reference's state machine says where clients are told something else.
+/// etcd's internal text for an error, which may differ from what clients see.
 fn inner_text(error: &mvcc::Error) -> String {
     use mvcc::Error as E;
     let own = match error {
@@ -166,7 +165,7 @@ fn inner_text(error: &mvcc::Error) -> String {
         E::AuthOldRevision => "auth: revision in header is old",
         other => {
             let text = other.to_string();
-            // Errors of the keyspace have a name of their own behind the server's.
+            // Keyspace errors have their own prefix after the server's.
             return text
                 .strip_prefix("etcdserver: mvcc: ")
                 .map_or(text.clone(), |rest| format!("mvcc: {rest}"));
@@ -175,7 +174,7 @@ fn inner_text(error: &mvcc::Error) -> String {
     own.to_owned()
 }
 
-/// Bytes of an answer.
+/// A response's encoded size.
 fn size(response: &Response) -> Option<usize> {
     Some(match response {
         Response::Range(answer) => answer.encoded_len(),
@@ -204,7 +203,7 @@ fn size(response: &Response) -> Option<usize> {
         Response::RoleRevokePermission(answer) => answer.encoded_len(),
         Response::RoleGet(answer) => answer.encoded_len(),
         Response::RoleList(answer) => answer.encoded_len(),
-        // Nothing, or an answer of the v2 API, which is no message.
+        // No response, or a v2 response, which isn't protobuf.
         _ => return None,
     })
 }
@@ -266,7 +265,7 @@ fn operation(operation: &pb::RequestOp) -> String {
     }
 }
 
-/// A message in protobuf's compact text format, each field with a blank behind it.
+/// A message in protobuf's compact text format, with a space after each field.
 fn text(type_name: &str, message: &impl Message) -> String {
     fields(
         Schema::get(),
@@ -279,7 +278,7 @@ fn fields(schema: &Schema, type_name: &str, mut bytes: Bytes) -> String {
     let Some(shape) = schema.message(type_name) else {
         return String::new();
     };
-    // By their places in the `.proto` text, which is not the order of the numbers.
+    // In declaration order, which differs from field number order.
     let mut found: Vec<(usize, String)> = Vec::new();
     while let Ok((number, wire_type)) = decode_key(&mut bytes) {
         let value = match wire_type {
@@ -330,7 +329,7 @@ fn shown(schema: &Schema, field: &Field, value: Scalar) -> String {
     }
 }
 
-/// In quotes, with the escapes of C.
+/// Quotes bytes with C escapes.
 fn quoted(bytes: &[u8]) -> String {
     let mut out = String::from('"');
     for byte in bytes {

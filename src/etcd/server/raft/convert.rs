@@ -1,4 +1,4 @@
-//! Between our wire types and those of the raft library. Pure.
+//! Conversions between our wire types and the `raft` crate's.
 //!
 //! The library's own encoder and decoder are never used: it leaves out zero fields
 //! that etcd writes, and its configuration change types are numbered differently
@@ -8,9 +8,9 @@ use bytes::Bytes;
 use raft::eraftpb as lib;
 use wire::raftpb as pb;
 
-/// A proposal of a configuration change. The library decodes the data of such a
-/// proposal and refuses a type that it does not know (etcd's learner is 3), so it is
-/// given none; what etcd wrote travels in the context, which is ours alone.
+/// Builds a configuration change proposal. The library decodes the data of such proposals and
+/// rejects unknown types (such as etcd's learner, 3), so the data is left empty and etcd's encoding
+/// is carried in the context.
 pub(crate) fn change_proposal(data: Bytes) -> lib::Entry {
     lib::Entry {
         entry_type: lib::EntryType::EntryConfChange,
@@ -106,7 +106,7 @@ fn kind_in(kind: pb::MessageType) -> Option<lib::MessageType> {
         From::MsgReadIndexResp => lib::MessageType::MsgReadIndexResp,
         From::MsgPreVote => lib::MessageType::MsgRequestPreVote,
         From::MsgPreVoteResp => lib::MessageType::MsgRequestPreVoteResponse,
-        // These are how a member talks with itself.
+        // These are local messages, which are never sent to peers.
         From::MsgHup
         | From::MsgBeat
         | From::MsgUnreachable

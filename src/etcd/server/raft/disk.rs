@@ -1,5 +1,4 @@
-//! The thread that writes the log to disk. What waits while it syncs is written with
-//! the next sync, all at once.
+//! The WAL writer thread. Writes that arrive during a sync share the next one (group commit).
 
 use std::{
     sync::mpsc::{self, Receiver, RecvTimeoutError},
@@ -17,12 +16,12 @@ use crate::measures::{measures, timed};
 
 /// How often old segments and snapshots are removed (`purgeFileInterval`).
 const PURGE_INTERVAL: Duration = Duration::from_secs(30);
-/// Jobs that share one sync at most.
+/// Maximum number of jobs per sync.
 const MAX_BATCH: usize = 512;
 
-/// What one step of raft wants on the disk.
+/// The data that one raft `Ready` needs persisted.
 pub(crate) struct Write {
-    /// Raft's number for it, told back when it is there.
+    /// The `Ready` number, reported back once it is durable.
     pub(crate) number: u64,
     pub(crate) hard_state: Option<pb::HardState>,
     pub(crate) entries: Vec<lib::Entry>,
@@ -32,7 +31,7 @@ pub(crate) struct Write {
 
 pub(crate) enum Job {
     Write(Write),
-    /// Save a snapshot of the member's own state, then let go of what it replaces.
+    /// Save a snapshot of the member's own state, then release what it replaces.
     SaveSnapshot(pb::Snapshot),
 }
 
@@ -54,7 +53,7 @@ pub(crate) fn spawn(
     let handle = thread::Builder::new()
         .name("etcd-wal".into())
         .spawn(move || {
-            // Tells of a panic when it is dropped by one.
+            // This guard reports a panic when it is dropped during unwinding.
             let _watched = watched;
             if let Err(error) = run(disk, &jobs, &done) {
                 // The driver stops the member; if it is gone already, so are we.
@@ -161,8 +160,8 @@ impl Disk {
         let entries: Vec<_> = write.entries.into_iter().map(convert::entry_out).collect();
         self.wal
             .append(&write.hard_state.unwrap_or_default(), &entries);
-        // The hard state has to be there before old segments may go, even if only its
-        // commit has changed: a commit index beyond the log can't be started from.
+        // The hard state must be synced before old segments are released, even if only its commit
+        // index changed. Otherwise the member might not be able to restart.
         self.wal.settle(true)?;
         if let Some(snapshot) = &write.snapshot {
             self.wal.release_to(snapshot.metadata.index);

@@ -1,9 +1,8 @@
 //! The raft loop: awaits an event, then decides synchronously.
 //!
-//! The member's log goes to the disk thread, committed entries to the apply thread,
-//! messages to the transport. As a leader it sends appends before its own disk has
-//! them (raft thesis, 10.2.1); as a follower nothing is sent before what it says is
-//! on the disk.
+//! New entries go to the disk thread, committed entries to the apply thread, and messages to the
+//! transport. A leader sends appends in parallel with its own disk write (raft thesis, 10.2.1); a
+//! follower only responds once the data is durable.
 
 use std::{collections::VecDeque, sync::atomic::Ordering, time::Duration};
 
@@ -23,14 +22,14 @@ use super::{
 };
 use crate::server::{EtcdError, progress::Outcome};
 
-/// Bytes of proposals that go into raft at once.
+/// Maximum size of a batch of proposals, in bytes.
 const MAX_PROPOSED: usize = 1 << 20;
-/// Stands for the id of a proposal that another member waits for.
+/// The placeholder ID of a proposal forwarded by another member.
 const FORWARDED: u64 = 0;
-/// Events that are taken before raft's work is done.
+/// Maximum number of events to handle before processing raft's output.
 const MAX_EVENTS: usize = 256;
 
-/// A write that is on its way to the disk, and what has to wait for it.
+/// A pending disk write, and the work that must wait for it.
 struct InFlight {
     number: u64,
     messages: Vec<lib::Message>,
@@ -42,7 +41,7 @@ pub(crate) struct Driver {
     log: MemoryLog,
     outlets: Outlets,
     in_flight: VecDeque<InFlight>,
-    /// Proposals that wait for a leader, with the ids of those who wait for them.
+    /// Proposals waiting for a leader, with their request IDs.
     waiting: VecDeque<(u64, lib::Entry)>,
     lead: u64,
     /// Entries up to here were committed before the start. A sole voter that has
@@ -51,7 +50,7 @@ pub(crate) struct Driver {
     catchup_entries: u64,
     /// Index of a saved snapshot that the log may be compacted for.
     compactable: u64,
-    /// Why the member can't go on, since a message has shown it.
+    /// A fatal error detected while handling a message.
     broken: Option<EtcdError>,
 }
 
@@ -77,7 +76,7 @@ impl Driver {
         }
     }
 
-    /// Runs until `stop` ends. `Err` if the member can't go on.
+    /// Runs until `stop` completes, or fails with a fatal error.
     pub(crate) async fn run(
         mut self,
         mut events: mpsc::Receiver<Event>,
@@ -127,7 +126,7 @@ impl Driver {
         self.retry();
     }
 
-    /// Proposes again what waits, as far as anyone still waits for it.
+    /// Retries the queued proposals that still have a waiter.
     fn retry(&mut self) {
         if self.waiting.is_empty() {
             return;
@@ -193,10 +192,9 @@ impl Driver {
         }
     }
 
-    /// Proposes entries in one message. Raft drops it while there is no leader or the
-    /// leadership is being handed over: then they wait. A configuration change that
-    /// comes before the last one is applied would be replaced by an empty entry, and
-    /// whoever asked for it would never hear of it: it waits too.
+    /// Proposes a batch of entries. They are queued if raft would drop them because there is no
+    /// leader or a leadership transfer is in progress. A configuration change is also queued until
+    /// the previous one is applied, since raft would silently replace it with an empty entry.
     fn propose(&mut self, batch: Vec<(u64, lib::Entry)>) {
         let raft = &self.node.raft;
         let mut blocked = raft.state == StateRole::Leader && raft.has_pending_conf();
@@ -208,7 +206,7 @@ impl Driver {
         if batch.is_empty() {
             return;
         }
-        // Raft would drop it, and say so at each retry.
+        // Raft would drop it, and log that on every retry.
         if raft.leader_id == 0 {
             self.waiting.extend(batch);
             return;
@@ -244,7 +242,7 @@ impl Driver {
             let entries = message.entries.into_iter();
             return self.propose(entries.map(|entry| (FORWARDED, entry)).collect());
         }
-        // The leader knows that this member has had more: raft would panic.
+        // This member has lost entries that it had acknowledged, which would make raft panic.
         let (last, raft) = (self.node.raft.raft_log.last_index(), &self.node.raft);
         if message.msg_type == lib::MessageType::MsgHeartbeat
             && message.term >= raft.term
@@ -290,8 +288,8 @@ impl Driver {
         Ok(())
     }
 
-    /// Forgets old entries after a snapshot, but not while one is being sent: the
-    /// follower will need what comes right after it.
+    /// Compacts the in-memory log after a snapshot, but not while one is being sent: the follower
+    /// will need what comes right after it.
     fn compact(&mut self) {
         let busy = self
             .outlets
@@ -338,7 +336,7 @@ impl Driver {
         self.node.on_persist_ready(number);
     }
 
-    /// Does everything that raft has ready.
+    /// Processes raft's `Ready` state.
     fn advance(&mut self) -> Result<(), EtcdError> {
         if let Some(error) = self.broken.take() {
             return Err(error);
@@ -372,8 +370,8 @@ impl Driver {
 
     fn step_ready(&mut self) -> Result<(), EtcdError> {
         let mut ready = self.node.ready();
-        // Before anyone hears of it: whoever has applied an entry and asks this member
-        // must find it waiting for that entry, even while its own disk is the slowest.
+        // Publish the commit index before telling peers. A peer that has applied an entry and then
+        // queries this member must find it waiting for that entry, even if our disk is slower.
         self.committed(self.node.raft.raft_log.committed);
         let new_state = ready.ss().map(|state| (state.leader_id, state.raft_state));
         if let Some((lead, role)) = new_state {
@@ -464,7 +462,7 @@ impl Driver {
     }
 
     fn to_apply(&self, job: ApplyJob) {
-        // If the apply thread has ended it has said so, and the loop ends too.
+        // If the apply thread has exited, it has reported why, and this loop will stop too.
         let _ = self.outlets.apply.send(job);
     }
 

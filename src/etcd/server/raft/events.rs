@@ -1,4 +1,4 @@
-//! What goes into the raft loop and what comes out of it.
+//! The raft loop's inputs and outputs.
 
 use std::sync::{Arc, mpsc as blocking};
 
@@ -40,31 +40,31 @@ pub(crate) enum Event {
         id: u64,
         ok: bool,
     },
-    /// Let time pass, to elect sooner.
+    /// Advance raft's clock, to trigger an election sooner.
     Ticks(u64),
     Status {
         reply: oneshot::Sender<RaftStatus>,
     },
 }
 
-/// What the disk and apply threads tell.
+/// Notifications from the disk and apply threads.
 pub(crate) enum Done {
-    /// This write of raft's, and all before it, are on the disk.
+    /// This write and all earlier ones are durable.
     Persisted(u64),
     /// A snapshot of the member's own state is on the disk.
     SnapshotSaved(pb::SnapshotMetadata),
     /// Entries up to this one are applied.
     Applied(u64),
-    /// A configuration change is being applied: what does raft make of it?
+    /// Apply a configuration change to raft and return the resulting configuration.
     Change {
         change: pb::ConfChange,
         reply: blocking::SyncSender<Result<pb::ConfState, String>>,
     },
-    /// The disk or the state machine can't go on.
+    /// A fatal error in the WAL or the state machine.
     Failed(String),
 }
 
-/// What the apply thread is given.
+/// Work for the apply thread.
 pub(crate) enum ApplyJob {
     Entries(Vec<lib::Entry>),
     /// A snapshot from the leader, on the disk by now.
@@ -73,14 +73,14 @@ pub(crate) enum ApplyJob {
     SendSnapshot(pb::Message),
 }
 
-/// For those who ask how raft is doing.
+/// The raft node's current status.
 #[derive(Clone, Debug)]
 pub(crate) struct RaftStatus {
     /// Each member's match index, if this member leads.
     pub(crate) matched: Option<Vec<(u64, u64)>>,
 }
 
-/// Where the loop's decisions go.
+/// The raft loop's output channels.
 pub(crate) struct Outlets {
     pub(crate) disk: blocking::Sender<Job>,
     pub(crate) apply: blocking::Sender<ApplyJob>,

@@ -1,6 +1,5 @@
-//! The part of the log that raft reads: kept in memory, as etcd does
-//! (`raft/storage.go`). What is in here may not be on the disk yet; the driver
-//! tells raft what is.
+//! The in-memory raft log, as in etcd (`raft/storage.go`). It may be ahead of the disk; the driver
+//! tells raft what is durable.
 
 use std::{
     collections::VecDeque,
@@ -19,7 +18,7 @@ pub(crate) struct MemoryLog(Arc<Mutex<Inner>>);
 #[derive(Default)]
 struct Inner {
     hard_state: HardState,
-    /// Of the last snapshot; where a member starts from.
+    /// The configuration in the last snapshot, used on startup.
     conf_state: ConfState,
     snapshot_index: u64,
     snapshot_term: u64,
@@ -76,7 +75,7 @@ impl MemoryLog {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Adds entries; those of the same and of higher indices are replaced.
+    /// Appends entries, replacing any at the same or higher indices.
     pub(crate) fn append(&self, entries: &[Entry]) {
         let Some(first) = entries.first() else {
             return;
@@ -112,7 +111,7 @@ impl MemoryLog {
         }
     }
 
-    /// Forgets entries up to and including `index`; nothing if they are gone already.
+    /// Discards entries up to and including `index`, if they are still present.
     pub(crate) fn compact(&self, index: u64) {
         let mut inner = self.lock();
         let index = index.min(inner.last()).min(inner.snapshot_index);
@@ -175,8 +174,8 @@ impl Storage for MemoryLog {
         Ok(self.lock().last())
     }
 
-    /// Only index, term and configuration: when raft wants to send it, the member
-    /// makes a newer one of its present state, with the db file.
+    /// Returns only the metadata. When raft sends it, the member substitutes a fresh snapshot that
+    /// includes the db file.
     fn snapshot(&self, request_index: u64, _to: u64) -> raft::Result<Snapshot> {
         let inner = self.lock();
         if inner.snapshot_index == 0 || inner.snapshot_index < request_index {

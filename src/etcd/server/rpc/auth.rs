@@ -1,5 +1,5 @@
-//! `etcdserverpb.Auth` (`v3rpc/auth.go`). Everything but the passwords goes through the
-//! log as it is.
+//! The `etcdserverpb.Auth` service (`v3rpc/auth.go`). Requests are proposed unchanged, except that
+//! passwords are hashed first.
 
 use mvcc::Response as Applied;
 use tonic::{Request, Response, Status};
@@ -8,7 +8,7 @@ use wire::etcdserverpb::{auth_server::Auth, *};
 use super::{Context, caller, status};
 use crate::server::EtcdError;
 
-/// Puts a request into the log and gives the answer of its kind.
+/// Proposes a request and extracts the matching response type.
 macro_rules! proposed {
     ($self:ident, $request:expr, $field:ident, $answer:ident) => {{
         let request = $request;

@@ -1,4 +1,4 @@
-//! `etcdserverpb.Cluster`.
+//! The `etcdserverpb.Cluster` service.
 
 use tonic::{Request, Response, Status};
 use wire::etcdserverpb::{

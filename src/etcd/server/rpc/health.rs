@@ -1,8 +1,8 @@
 //! `grpc.health.v1.Health`, for probes that speak gRPC (`api/v3rpc/health.go` of 3.5.16,
 //! and the health server of gRPC for Go 1.59 that it registers).
 //!
-//! The server as a whole, which has the empty name, is the one service that is known, and
-//! it serves as long as it answers: neither a lost leader nor an alarm changes that.
+//! The only known service is the empty name, which means the whole server. Neither losing the
+//! leader nor an alarm affects its status.
 
 use tokio::sync::{mpsc, watch};
 use tokio_stream::wrappers::ReceiverStream;
@@ -14,12 +14,12 @@ use wire::healthpb::{
 
 use super::Context;
 
-/// What the server as a whole is said to do; clones share it.
+/// The server's health status, shared between clones.
 #[derive(Clone)]
 pub(super) struct Serving(watch::Sender<ServingStatus>);
 
 impl Serving {
-    /// Serving from the beginning: the reference asks nothing before it says so.
+    /// Starts as `SERVING` without any checks, as in etcd.
     pub(super) fn new() -> Self {
         let serving = Self(watch::Sender::new(ServingStatus::Serving));
         serving.start();
@@ -32,8 +32,8 @@ impl Serving {
         self.0.send_replace(ServingStatus::Serving);
     }
 
-    /// What is to be said while the database is defragmented, until the answer is dropped:
-    /// with `stop`, that the server does not serve (`--experimental-stop-grpc-service-on-defrag`).
+    /// If `stop` is set, reports `NOT_SERVING` until the returned guard is dropped
+    /// (`--experimental-stop-grpc-service-on-defrag`).
     pub(super) fn defragmenting(&self, stop: bool) -> Defragmenting {
         if stop {
             crate::warn!("v3rpc/health.go:70", "grpc service status changed",
@@ -45,7 +45,7 @@ impl Serving {
     }
 }
 
-/// Lets the server serve again at its end.
+/// A guard that restores `SERVING` when dropped.
 pub(super) struct Defragmenting(Serving);
 
 impl Drop for Defragmenting {
@@ -62,7 +62,7 @@ fn answer(status: ServingStatus) -> HealthCheckResponse {
 
 type Watcher = mpsc::Sender<Result<HealthCheckResponse, Status>>;
 
-/// Tells how it is now, and again whenever that changes, as long as somebody listens.
+/// Sends the current status and every change until the client disconnects.
 async fn follow(mut statuses: watch::Receiver<ServingStatus>, to: &Watcher) {
     loop {
         let status = *statuses.borrow_and_update();
@@ -75,7 +75,7 @@ async fn follow(mut statuses: watch::Receiver<ServingStatus>, to: &Watcher) {
     }
 }
 
-/// Who asks for a service that is not known is told so, and waits for it to come.
+/// Reports an unknown service and keeps the stream open.
 async fn wait_in_vain(to: &Watcher) {
     let unknown = Ok(answer(ServingStatus::ServiceUnknown));
     if to.send(unknown).await.is_ok() {

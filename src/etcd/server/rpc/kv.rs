@@ -1,4 +1,4 @@
-//! `etcdserverpb.KV`.
+//! The `etcdserverpb.KV` service.
 
 use tonic::{Request, Response, Status};
 use wire::etcdserverpb::{

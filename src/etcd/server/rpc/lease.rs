@@ -1,4 +1,4 @@
-//! `etcdserverpb.Lease`.
+//! The `etcdserverpb.Lease` service.
 
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
@@ -12,7 +12,7 @@ use wire::etcdserverpb::{
 use super::{Context, caller, status};
 use crate::server::EtcdError;
 
-/// Answers to keep-alives that may wait for a slow client.
+/// Number of keepalive responses buffered for a slow client.
 const BUFFER: usize = 16;
 
 fn not_found(error: &EtcdError) -> bool {

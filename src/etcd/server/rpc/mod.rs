@@ -30,9 +30,9 @@ use crate::{
     server::{Caller, EtcdError, Server},
 };
 
-/// What a request may hold beyond `--max-request-bytes`, for gRPC's own parts, in bytes.
+/// Allowance in bytes for gRPC overhead, on top of `--max-request-bytes`.
 const GRPC_OVERHEAD: usize = 512 * 1024;
-/// The most that an answer may hold, in bytes.
+/// Maximum response size in bytes.
 const MAX_SEND: usize = i32::MAX as usize;
 /// Election timeouts without a leader after which streams that need one are ended.
 const MAX_NO_LEADER: u32 = 3;
@@ -57,7 +57,7 @@ struct RequestCounts {
 }
 
 impl RequestCounts {
-    /// Different versions that are counted by name; clients can say anything.
+    /// Maximum number of distinct client versions, to bound the number of series.
     const MOST: usize = 64;
 
     fn count(&self, kind: &'static str, version: &str) {
@@ -86,7 +86,7 @@ impl RequestCounts {
 }
 
 impl Context {
-    /// Starts to look after the leader. `watch_progress` is the period of progress notes.
+    /// Starts monitoring the leader. `watch_progress` is the progress notification interval.
     #[must_use]
     pub fn new(server: Server, watch_progress: Duration) -> Self {
         let leader_losses = Arc::new(tokio::sync::watch::Sender::new(0));
@@ -138,8 +138,8 @@ impl Context {
         routes.routes()
     }
 
-    /// What the reference's interceptors check of a single request. `learner` says
-    /// whether a member without a vote may answer it.
+    /// The checks of etcd's unary interceptor. `learner` is whether a learner may serve the
+    /// request.
     fn admit_unary(&self, metadata: &MetadataMap, learner: bool) -> Result<(), Status> {
         self.admit("unary", metadata, learner).map(drop)
     }
@@ -168,7 +168,7 @@ impl Context {
         Ok(needs_leader)
     }
 
-    /// Ends when a stream that needs a leader must be ended.
+    /// Completes when streams that require a leader must be closed.
     async fn leader_lost(&self, needed: bool) {
         if needed {
             let mut losses = self.leader_losses.subscribe();
@@ -180,10 +180,10 @@ impl Context {
     }
 }
 
-/// Who makes a request, by its metadata and its connection.
+/// Identifies the caller from a request's metadata and connection.
 fn caller<T>(request: &Request<T>) -> Caller {
     let metadata = request.metadata();
-    // Both names are the reference's: its own clients', and that of HTTP.
+    // etcd accepts both names: one from its own clients, the other from HTTP.
     let token = metadata
         .get("token")
         .or_else(|| metadata.get("authorization"));
@@ -194,13 +194,13 @@ fn caller<T>(request: &Request<T>) -> Caller {
     )
 }
 
-/// An error as gRPC tells it.
+/// Converts an error to a gRPC status.
 fn status(error: &EtcdError) -> Status {
     Status::new(Code::from_i32(error.code()), error.to_string())
 }
 
-/// Streams that need a leader are ended only after some time without one:
-/// they cost more to make again than a request.
+/// Closes streams that require a leader, but only after a grace period, because they are more
+/// expensive to retry than unary requests.
 async fn look_after_leader(
     server: Server,
     losses: Arc<tokio::sync::watch::Sender<u64>>,

@@ -25,9 +25,9 @@ use crate::{
     server::{Caller, EtcdError},
 };
 
-/// Stands for no watch, and for all watches of a stream.
+/// The watch ID that means "none" or "all of the stream's watches".
 const NO_WATCH: i64 = -1;
-/// Responses that may wait for a slow client.
+/// Number of responses buffered for a slow client.
 const BUFFER: usize = 16;
 /// Responses taken at once from the hub.
 const TAKE: usize = 64;
@@ -37,7 +37,7 @@ const TAKE: usize = 64;
 pub(super) struct Waker(Notify);
 
 impl Waker {
-    /// Ends when there is something to take.
+    /// Completes when responses are ready.
     pub(super) async fn notified(&self) {
         self.0.notified().await;
     }
@@ -85,9 +85,9 @@ struct Session {
     watches: WatchStream,
     waker: Arc<Waker>,
     responses: mpsc::Sender<Result<WatchResponse, Status>>,
-    /// Watches that want progress notes; false if events were sent since the last.
+    /// Watches that want progress notifications; false if events were sent since the last.
     progress: HashMap<i64, bool>,
-    /// Watches that want big responses cut.
+    /// Watches that want large responses fragmented.
     fragment: HashSet<i64>,
 }
 
@@ -125,7 +125,7 @@ impl Session {
             };
             let done = match next {
                 Next::Request(Some(request)) => self.answer(request).await,
-                // The client asks nothing more, but still listens.
+                // The client has closed its sending side but is still receiving.
                 Next::Request(None) => {
                     asking = false;
                     Ok(())
@@ -164,15 +164,15 @@ impl Session {
         }
     }
 
-    /// Why a watch is refused, as the reference says it.
+    /// etcd's reason for rejecting a watch, if any.
     async fn refusal(&self, request: &WatchCreateRequest) -> Option<String> {
         use mvcc::Error as State;
         let key: &[u8] = match &request.key[..] {
             [] => &[0],
             key => key,
         };
-        // 3.5.16 has turned the end that stands for no end into an empty one by now,
-        // and so asks for the first key alone.
+        // By this point etcd 3.5.16 has replaced an unbounded end with an empty one, so it only
+        // checks the first key.
         let range_end: &[u8] = match &request.range_end[..] {
             [0] => &[],
             end => end,
@@ -285,7 +285,7 @@ impl Session {
             }
             measures().events.add(count);
             if had_events && let Some(due) = self.progress.get_mut(&id) {
-                // The events told the client as much as a note would.
+                // The events make a progress notification unnecessary.
                 *due = false;
             }
         }
@@ -313,15 +313,15 @@ impl Session {
     }
 }
 
-/// Up to a tenth longer, so that streams made together do not all speak at once.
+/// Adds up to 10%, so that streams created together don't all fire at once.
 fn with_jitter(period: Duration) -> Duration {
     let mut byte = [0];
-    // Without randomness all streams speak at once, which does no harm.
+    // Failure only means no jitter.
     let _ = getrandom::fill(&mut byte);
     period + period.mul_f64(f64::from(byte[0]) / 2560.0)
 }
 
-/// Cuts a response so that each part is smaller than `limit` bytes or holds one event.
+/// Splits a response so that each part is smaller than `limit` bytes or holds one event.
 fn fragments(mut response: WatchResponse, limit: usize) -> Vec<WatchResponse> {
     if response.encoded_len() < limit || response.events.len() < 2 {
         return vec![response];
@@ -347,7 +347,7 @@ fn fragments(mut response: WatchResponse, limit: usize) -> Vec<WatchResponse> {
     parts
 }
 
-/// Events on their way to a client, counted as long as this lives.
+/// A guard that counts events as pending until it is dropped.
 struct Pending(u64);
 
 impl Pending {

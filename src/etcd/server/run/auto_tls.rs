@@ -6,8 +6,8 @@ use crate::{
     tls::{TlsError, TlsInfo, self_signed},
 };
 
-/// The options with the certificates that the member makes for itself, below the data
-/// directory, if the flags want that.
+/// Returns the options with self-signed certificates, generated in the data directory, if the flags
+/// ask for them.
 pub(super) fn with_certificates(options: &Options) -> Result<Options, Failure> {
     let mut options = options.clone();
     let dir = options.server.data_dir.join("fixtures");
@@ -15,7 +15,7 @@ pub(super) fn with_certificates(options: &Options) -> Result<Options, Failure> {
     let make = |given: &TlsInfo, side: &str, urls: &mut dyn Iterator<Item = &Url>| {
         let hosts = urls.map(|url| url.hostname().to_owned());
         let hosts: Vec<_> = hosts.filter(|host| !host.is_empty()).collect();
-        // What else the flags say of certificates does not count, as at the reference's.
+        // The other certificate flags are ignored, as in etcd.
         Ok::<_, TlsError>(TlsInfo {
             cipher_suites: given.cipher_suites.clone(),
             min_version: given.min_version,

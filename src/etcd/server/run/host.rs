@@ -1,5 +1,5 @@
-//! The machine's own address, for members that listen everywhere and do not say where
-//! they are found (`pkg/netutil`).
+//! Detects the default host address, for members that listen on all addresses without advertising
+//! one (`pkg/netutil`).
 
 use std::{
     fs,
@@ -8,14 +8,14 @@ use std::{
 
 const NO_ROUTE: &str = "could not find default route";
 
-/// Addresses that nobody has (RFC 5737, RFC 3849): what leads to them is the default route.
+/// Documentation addresses (RFC 5737, RFC 3849), which only match the default route.
 const ELSEWHERE_V4: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 1);
 const ELSEWHERE_V6: Ipv6Addr = Ipv6Addr::new(0x2001, 0xdb8, 0, 0, 0, 0, 0, 1);
 
-/// The address that the default route sends from, of IPv4 if there is one.
+/// The default route's source address, preferring IPv4.
 ///
 /// # Errors
-/// The reference's words where there is no default route.
+/// There is no default route. The message is etcd's.
 pub(super) fn default_host() -> Result<String, String> {
     let table = |path| fs::read_to_string(path).unwrap_or_default();
     let elsewhere: Vec<IpAddr> = [
@@ -42,12 +42,12 @@ fn source(address: IpAddr) -> Option<IpAddr> {
         IpAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
     };
     let socket = UdpSocket::bind((any, 0)).ok()?;
-    // A datagram socket only looks the route up; the port is any but 0.
+    // Connecting a UDP socket only looks up the route. Any non-zero port will do.
     socket.connect((address, 9)).ok()?;
     Some(socket.local_addr().ok()?.ip())
 }
 
-/// Whether the kernel's table of IPv4 routes leads everywhere.
+/// Whether the IPv4 routing table has a default route.
 fn has_default_v4(table: &str) -> bool {
     table.lines().skip(1).any(|line| {
         let columns: Vec<_> = line.split_whitespace().collect();
@@ -55,7 +55,7 @@ fn has_default_v4(table: &str) -> bool {
     })
 }
 
-/// The same for IPv6, where routes of `lo` refuse.
+/// The same for IPv6, ignoring the reject routes on `lo`.
 fn has_default_v6(table: &str) -> bool {
     table.lines().any(|line| {
         let columns: Vec<_> = line.split_whitespace().collect();

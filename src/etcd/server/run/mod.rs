@@ -1,4 +1,4 @@
-//! The applet `etcd`: flags, logs, listeners, the member, signals.
+//! The `etcd` program: sets up flags, logging, listeners and signals, and runs the member.
 
 mod auto_tls;
 mod daemon;
@@ -21,9 +21,9 @@ use crate::{
 
 /// Runs a member until it is told to stop. `args[0]` is the program's name.
 ///
-/// The exit status is etcd's: 0 after `--version`, `--help` or when the member
-/// was removed from its cluster, 2 for flags that can't be read, 1 for all other
-/// troubles, 143 and 130 after SIGTERM and SIGINT (0 as process 1).
+/// The exit status is etcd's: 0 after `--version`, `--help` or when the member was removed from its
+/// cluster, 2 for invalid flags, 1 for all other errors, 143 and 130 after SIGTERM and SIGINT (0 as
+/// PID 1).
 #[must_use]
 pub fn run(args: Vec<OsString>) -> ExitCode {
     let args: Vec<String> = args
@@ -219,12 +219,12 @@ fn start(options: &Options) -> ExitCode {
         }
     };
     let code = runtime.block_on(serving::serve(options, initialized));
-    // A blocking read of a client's snapshot must not hold up the end.
+    // A blocking read of a client's snapshot must not delay shutdown.
     runtime.shutdown_timeout(std::time::Duration::from_secs(1));
     code
 }
 
-/// Whether the data directory holds a member already; warns of what does not belong there.
+/// Returns whether the data directory already holds a member, and warns about unexpected files.
 fn inspect_data_dir(options: &Options) -> Result<bool, ExitCode> {
     let dir = options.server.data_dir.display().to_string();
     let entries = match fs::read_dir(&options.server.data_dir) {

@@ -1,4 +1,4 @@
-//! The longer lines of a start and an end, with the fields that operators read.
+//! The longer startup and shutdown log messages.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use crate::{
     version::VERSION,
 };
 
-/// What closes, or has closed.
+/// Logs the start or end of shutdown.
 pub(super) fn log_close(options: &Options, caller: &'static str, message: &str) {
     crate::info!(
         caller, message,
@@ -19,7 +19,7 @@ pub(super) fn log_close(options: &Options, caller: &'static str, message: &str) 
     );
 }
 
-/// Where the member is to be found.
+/// Logs the member's URLs.
 pub(super) fn log_urls(options: &Options, server: &Server) {
     crate::info!(
         "embed/etcd.go:280", "now serving peer/client/metrics",
@@ -32,7 +32,7 @@ pub(super) fn log_urls(options: &Options, server: &Server) {
     );
 }
 
-/// All settings.
+/// Logs all settings.
 pub(super) fn log_start(options: &Options, initialized: bool) {
     let server = &options.server;
     let cpus = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);

@@ -1,5 +1,4 @@
-//! Listeners and the member, from the first to the last
-//! (`embed.StartEtcd`, `embed.Etcd.Close`).
+//! The lifecycle of the member and its listeners (`embed.StartEtcd`, `embed.Etcd.Close`).
 
 use std::{process::ExitCode, sync::Arc, time::Duration};
 
@@ -32,10 +31,10 @@ use crate::{
     transport::{PeerNetwork, Settings},
 };
 
-/// How long requests under way may take after the member was told to stop.
+/// How long in-flight requests may take during shutdown.
 const GRACE: Duration = Duration::from_secs(2);
 
-/// Why the member does not start or goes on no longer.
+/// Why the member failed to start or stopped.
 pub(super) struct Failure {
     pub(super) caller: &'static str,
     pub(super) message: &'static str,
@@ -63,7 +62,7 @@ impl Failure {
         }
     }
 
-    /// Of a member that can't start.
+    /// A startup failure.
     fn member(error: EtcdError) -> Self {
         Self {
             panic: Some(Box::new(error.clone())),
@@ -81,7 +80,7 @@ impl Failure {
     }
 }
 
-/// Serves until a signal, or until the member can't go on.
+/// Serves until a signal or a fatal error.
 pub(super) async fn serve(options: &Options, initialized: bool) -> ExitCode {
     let (mut terminate, mut interrupt) = match (
         signal(SignalKind::terminate()),
@@ -129,17 +128,17 @@ enum End {
     Stopped(Option<EtcdError>),
 }
 
-/// The signal that came, and the exit status a shell shows for it.
+/// Waits for a signal and returns its name and the corresponding exit status.
 async fn told(terminate: &mut Signal, interrupt: &mut Signal) -> (&'static str, u8) {
     let (name, code) = tokio::select! {
         _ = terminate.recv() => ("terminated", 143),
         _ = interrupt.recv() => ("interrupt", 130),
     };
-    // Nothing can kill process 1, so it ends by itself, in peace.
+    // PID 1 can't die from the signal, so it exits with 0.
     (name, if std::process::id() == 1 { 0 } else { code })
 }
 
-/// Says an error as the reference does where it panics; `None` for all others.
+/// Reports an error on which etcd would panic; `None` for other errors.
 fn panicked(error: &EtcdError) -> Option<ExitCode> {
     let EtcdError::Panic {
         caller,
@@ -177,7 +176,7 @@ fn fail(options: &Options, initialized: bool, failure: &Failure) -> ExitCode {
     ExitCode::FAILURE
 }
 
-/// A member that serves.
+/// A running member.
 struct Running {
     server: Server,
     network: PeerNetwork,
@@ -407,13 +406,13 @@ async fn finish(options: &Options, mut running: Running, ended: End) -> ExitCode
         End::Stopped(None) => ExitCode::SUCCESS,
     };
     log_close(options, "embed/etcd.go:378", "closing etcd server");
-    // Someone else leads before this member falls silent, so that clients hardly notice.
+    // Transfer leadership before stopping, to minimise disruption to clients.
     running.server.transfer_leadership().await;
     running.clients.0.graceful.cancel();
     let member = running.server.clone();
     let stopping = tokio::spawn(async move { member.stop().await });
     drain(&mut running.clients.1, &running.clients.0).await;
-    // The member's own end is awaited without a limit: it is writing to the disk.
+    // No timeout here: the member is flushing to disk.
     let _ = stopping.await;
     for address in &running.peers.2 {
         crate::info!("embed/etcd.go:582", "stopping serving peer traffic", "address" => address);
@@ -445,8 +444,8 @@ pub(super) struct Harness {
 
 #[cfg(test)]
 impl Harness {
-    /// A member that starts again may find its ports taken by a program that another test
-    /// started meanwhile: such a one holds all listeners of the tests until its `exec`.
+    /// On a restart, the ports may briefly be held by a child that another test has forked but not
+    /// yet exec'd.
     pub(super) async fn start(options: &Options) -> Self {
         for _ in 0..100 {
             match Self::try_start(options).await {

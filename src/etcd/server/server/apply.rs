@@ -1,5 +1,4 @@
-//! The apply thread: committed entries become state, in order, and whoever waits for
-//! one is told.
+//! The apply thread: applies committed entries in order and notifies their waiters.
 
 use std::{
     path::PathBuf,
@@ -47,7 +46,7 @@ pub(crate) struct Applied {
     pub(crate) snapshot: u64,
 }
 
-/// The state machine's end of the log.
+/// Applies log entries to the state machine.
 pub(crate) struct Applier {
     pub(crate) server: Server,
     pub(crate) applied: Applied,
@@ -58,8 +57,7 @@ pub(crate) struct Applier {
 }
 
 impl Applier {
-    /// Runs until the raft loop drops its end. A state machine that can't go on stops
-    /// the member.
+    /// Runs until the raft loop drops the sender. A fatal error stops the member.
     pub(crate) fn run(mut self, jobs: &Receiver<ApplyJob>) {
         while let Ok(job) = jobs.recv() {
             let outcome = match job {
@@ -118,7 +116,7 @@ impl Applier {
                 .progress
                 .first_commits
                 .send_modify(|count| *count += 1);
-            // All of the last term is applied now: the clocks of the leases are ours.
+            // The previous term is fully applied, so this leader can take over lease expiry.
             if self.server.is_leader() {
                 let now = self.server.0.clock.monotonic();
                 self.store()
@@ -126,8 +124,8 @@ impl Applier {
             }
             return Ok(());
         }
-        // An entry is a v3 request or, without any mark, a v2 one. As in the reference,
-        // what can't be read as the former is taken for the latter.
+        // Entries don't say whether they are v3 or v2 requests. Like etcd, try v3 and fall back to
+        // v2.
         let Ok(mut request) = InternalRaftRequest::decode(entry.data.clone()) else {
             let request = Request::decode(entry.data.clone()).map_err(|error| {
                 EtcdError::Storage(format!("log entry {index} can't be read: {error}"))
@@ -141,8 +139,8 @@ impl Applier {
         let known = index <= self.store().consistent_index();
         let id = match (&request.v2, request.id) {
             (Some(v2), _) => v2.id,
-            // The database is ahead of a log that was begun anew: the entry changes nothing,
-            // so whoever asked for it must not hear that it did. Nobody waits for 0.
+            // The database is ahead of a recreated log, so this entry is skipped and must not be
+            // acknowledged. ID 0 has no waiter.
             _ if known => 0,
             (None, 0) => request.header.as_ref().map_or(0, |header| header.id),
             (None, id) => id,
@@ -207,8 +205,7 @@ impl Applier {
         fatal.map_or(Ok(()), |error| Err(error.into()))
     }
 
-    /// The quota is exceeded: the alarm goes into the log first, then the one who
-    /// asked is told.
+    /// Raises the NOSPACE alarm, and only then responds to the request that exceeded the quota.
     fn nospace(
         &self,
         id: u64,
@@ -285,7 +282,7 @@ impl Applier {
         }
     }
 
-    /// Takes over a snapshot that the leader has sent; its db file is there.
+    /// Installs a snapshot from the leader, whose db file has already been received.
     fn install(&mut self, snapshot: pb::Snapshot) -> Result<(), EtcdError> {
         let metadata = snapshot.metadata.clone();
         if metadata.index <= self.applied.index {
@@ -313,7 +310,7 @@ impl Applier {
         let db = bolt::Db::open(&self.db_path, self.server.0.bolt_options.clone())
             .map_err(|error| trouble("database file", &error))?;
         self.store().restore_from(db.clone())?;
-        // The leader may have been in the middle of one.
+        // The leader may have been in the middle of a compaction.
         if self.store().compaction_pending().is_some() {
             self.server.0.compaction.notify_one();
         }
@@ -370,7 +367,7 @@ impl Applier {
         Ok(())
     }
 
-    /// Raft wants a follower to get a snapshot: the newest there can be.
+    /// Sends a fresh snapshot to a follower at raft's request.
     fn send_snapshot(&self, mut message: pb::Message) -> Result<(), EtcdError> {
         message.snapshot = snapshots::snapshot(
             self.store(),

@@ -1,5 +1,4 @@
-//! Who asks, and whether they may: tokens, certificates, passwords
-//! (`etcdserver/v3_server.go`, `auth/store.go`).
+//! Authentication by token, certificate and password (`etcdserver/v3_server.go`, `auth/store.go`).
 
 use base64::{Engine, engine::general_purpose::STANDARD as BASE64};
 use mvcc::{AuthInfo, Response, TokenChange};
@@ -8,28 +7,27 @@ use wire::etcdserverpb::{self as pb, InternalRaftRequest};
 use super::{EtcdError, Server};
 use crate::token::{Simple, Tokens};
 
-/// The user that the member itself is where a right is needed.
+/// The user for the member's own privileged requests.
 const ROOT: &str = "root";
-/// Longest password in bytes; bcrypt would pass over the rest.
+/// Longest password in bytes; bcrypt would ignore the rest.
 const MAX_PASSWORD: usize = 72;
-/// The costs that bcrypt knows, and the one that stands in for others
-/// (`golang.org/x/crypto/bcrypt`).
+/// bcrypt's valid cost range and its default (`golang.org/x/crypto/bcrypt`).
 const MIN_COST: u32 = 4;
 const MAX_COST: u32 = 31;
 const DEFAULT_COST: u32 = 10;
 
-/// Who makes a request, as far as the request itself tells.
+/// The credentials that came with a request.
 #[derive(Clone, Debug, Default)]
 pub struct Caller {
     token: Option<String>,
     common_name: Option<String>,
-    /// The member itself asks.
+    /// Whether this is the member's own request.
     member: bool,
 }
 
 impl Caller {
-    /// A client: what it gives as its token, and the common name in its certificate,
-    /// whose chain was checked; empty if that has none.
+    /// A client, with its token and the common name of its verified certificate (empty if the
+    /// certificate has none).
     #[must_use]
     pub fn client(token: Option<String>, common_name: Option<String>) -> Self {
         Self {
@@ -48,7 +46,7 @@ impl Caller {
         }
     }
 
-    /// Someone who says nothing about themselves.
+    /// An anonymous caller.
     #[must_use]
     pub fn nobody() -> Self {
         Self::default()
@@ -56,8 +54,8 @@ impl Caller {
 }
 
 impl Server {
-    /// Finds out who a caller is; nobody is the default. Waits for the entry that made
-    /// a simple token.
+    /// Resolves a caller's identity, which is anonymous by default. For a simple token, waits until
+    /// the entry that created it is applied.
     pub async fn identify(&self, caller: &Caller) -> Result<AuthInfo, EtcdError> {
         let store = &self.0.store;
         let enabled = store.auth_enabled();
@@ -93,7 +91,7 @@ impl Server {
             Tokens::Simple(simple) => {
                 let index = Simple::index_of(token)?;
                 let mut applied = self.0.progress.applied.subscribe();
-                // Whoever invents an index waits until they give up, as in the reference.
+                // A token with a bogus index blocks until the client gives up, as in etcd.
                 tokio::select! {
                     reached = applied.wait_for(|applied| *applied >= index) => drop(reached.ok()?),
                     () = self.0.stopping.cancelled() => return None,
@@ -104,7 +102,7 @@ impl Server {
         }
     }
 
-    /// Refuses all but those with the role root.
+    /// Requires the root role.
     pub async fn permit_admin(&self, caller: &Caller) -> Result<(), EtcdError> {
         let who = self.identify(caller).await?;
         Ok(self.0.store.permit_admin(&who)?)
@@ -121,7 +119,7 @@ impl Server {
         Ok(self.0.store.permit_range(&who, key, range_end)?)
     }
 
-    /// Takes a name and password and gives a token.
+    /// Exchanges a user name and password for a token.
     pub async fn authenticate(
         &self,
         request: pb::AuthenticateRequest,
@@ -141,7 +139,7 @@ impl Server {
                 Tokens::Simple(_) => Simple::random().map_err(EtcdError::Other)?,
                 Tokens::Jwt(_) | Tokens::Disabled => String::new(),
             };
-            // The password stays here: what is in the log is read by many.
+            // Keep the password out of the replicated log.
             let entry = InternalRaftRequest {
                 authenticate: Some(pb::InternalAuthenticateRequest {
                     name: request.name.clone(),
@@ -167,7 +165,7 @@ impl Server {
         }
     }
 
-    /// Puts a token of the kind that is configured in the place of the simple one.
+    /// Replaces the simple token with one of the configured type.
     fn put_token(
         &self,
         user: &str,
@@ -186,13 +184,13 @@ impl Server {
         }
     }
 
-    /// The auth revision at which the password was right.
+    /// Verifies a password and returns the auth revision it was checked at.
     async fn check_password(&self, user: &str, password: &str) -> Result<u64, EtcdError> {
         let (hash, revision) = self.0.store.auth_password(user)?;
         let password = password.to_owned();
         let matches = tokio::task::spawn_blocking(move || {
             let hash = String::from_utf8_lossy(&hash);
-            // What is no hash matches no password.
+            // An invalid hash matches no password.
             bcrypt::verify(password, &hash).unwrap_or(false)
         });
         match matches.await {
@@ -213,7 +211,7 @@ impl Server {
             .map_err(EtcdError::of_task)?
     }
 
-    /// Carries out what an applied entry means for the tokens of this member.
+    /// Updates this member's tokens after an entry is applied.
     pub(crate) fn change_tokens(&self, change: TokenChange) {
         if let Tokens::Simple(simple) = &self.0.tokens {
             simple.change(change, self.0.clock.monotonic());
@@ -221,8 +219,7 @@ impl Server {
     }
 }
 
-/// Says what an entry has changed, as operators know it from the reference. `before` is
-/// whether authentication was on.
+/// Logs an auth change as etcd does. `before` is whether authentication was enabled.
 pub(crate) fn log_change(request: &InternalRaftRequest, before: bool) {
     if request.auth_enable.is_some() {
         if before {
@@ -267,7 +264,7 @@ pub(crate) fn log_change(request: &InternalRaftRequest, before: bool) {
     }
 }
 
-/// The cost to hash with; says so if it is not the one that is wanted.
+/// Returns the bcrypt cost to use, with a warning if `wanted` is out of range.
 pub(crate) fn bcrypt_cost(wanted: u32) -> u32 {
     if (MIN_COST..=MAX_COST).contains(&wanted) {
         return wanted;

@@ -1,5 +1,5 @@
-//! What a member does by itself: committing, compacting, expiring leases, publishing
-//! itself, deciding the cluster version.
+//! Background tasks: commits, compaction, lease expiry, publishing the member's attributes and
+//! deciding the cluster version.
 
 use std::{
     sync::mpsc::{Receiver, RecvTimeoutError},
@@ -16,20 +16,20 @@ use crate::measures::measures;
 const LEASE_INTERVAL: Duration = Duration::from_millis(500);
 const LEASES_AT_ONCE: usize = 16;
 const LEASES_PER_ROUND: usize = 500;
-/// Checkpoints in one log entry at most (`maxLeaseCheckpointBatchSize`).
+/// Maximum number of checkpoints per log entry (`maxLeaseCheckpointBatchSize`).
 const CHECKPOINTS_AT_ONCE: usize = 1000;
 /// How often the members' versions are looked at (`monitorVersionInterval`).
 const VERSION_INTERVAL: Duration = Duration::from_secs(5);
-/// The cluster version as long as a member can't be asked (`version.MinClusterVersion`).
+/// The cluster version while some member's version is unknown (`version.MinClusterVersion`).
 const MIN_CLUSTER_VERSION: &str = "3.0.0";
 /// Pause between two steps of a compaction.
 const COMPACTION_PAUSE: Duration = Duration::from_millis(10);
-/// How often watches that lag behind are fed.
+/// How often unsynced watches catch up.
 const WATCH_INTERVAL: Duration = Duration::from_millis(100);
 
 impl Server {
-    /// Writes what was applied to the db, every batch interval; ends, with all
-    /// written, when the sender is dropped. A thread of its own.
+    /// The commit thread: commits the batch every `interval`, and once more when the sender is
+    /// dropped.
     pub(crate) fn commit_regularly(&self, interval: Duration, stop: &Receiver<()>) {
         loop {
             let last = match stop.recv_timeout(interval) {
@@ -74,7 +74,7 @@ impl Server {
         }
     }
 
-    /// Feeds watches that began in the past, or that were too slow.
+    /// Catches up watches that started in the past or fell behind.
     pub(crate) async fn feed_watches(self) {
         loop {
             match self.blocking(|store| store.watch_sync_step()).await {
@@ -85,7 +85,7 @@ impl Server {
         }
     }
 
-    /// As the leader, revokes leases past their time through the log.
+    /// On the leader, proposes the revocation of expired leases.
     pub(crate) async fn expire_leases(self) {
         loop {
             tokio::time::sleep(LEASE_INTERVAL).await;
@@ -126,7 +126,7 @@ impl Server {
         }
     }
 
-    /// Puts this member's name and client URLs into the log, until it succeeds.
+    /// Proposes this member's name and client URLs, retrying until it succeeds.
     pub(crate) async fn publish(self) {
         let config = &self.0.config;
         let attributes = super::bootstrap::attributes_json(&config.name, &config.client_urls);
@@ -208,7 +208,7 @@ impl Server {
         }
     }
 
-    /// The lowest minor version of all members; `None` if one can't be asked.
+    /// The lowest minor version of all members; `None` if one is unreachable.
     async fn lowest_version(&self) -> Option<String> {
         let mut lowest = parse_version(VERSION)?;
         let members = self.membership();
@@ -235,7 +235,7 @@ impl Server {
         Some(format!("{}.{}.0", lowest.0, lowest.1))
     }
 
-    /// Compacts by itself (`--auto-compaction-mode`), as the leader.
+    /// Runs auto-compaction on the leader (`--auto-compaction-mode`).
     pub(crate) async fn auto_compact(self) {
         match self.0.config.auto_compaction {
             AutoCompaction::Off => {}
@@ -247,8 +247,8 @@ impl Server {
                 }
             }
             AutoCompaction::Periodic(period) => {
-                // v3compactor/periodic.go: the revision is sampled ten times a period
-                // (an hour's period at most), and compacted once a period.
+                // As in v3compactor/periodic.go: sample the revision ten times per cycle (at most
+                // an hour), and compact once per cycle.
                 let cycle = period.min(Duration::from_secs(3600));
                 let pause = cycle / 10;
                 let keep = (period.as_secs_f64() / pause.as_secs_f64()).round() as usize + 1;
@@ -308,7 +308,7 @@ fn parse_version(version: &str) -> Option<(u64, u64)> {
     Some((parts.next()?.parse().ok()?, parts.next()?.parse().ok()?))
 }
 
-/// The version as people say it: `3.5`.
+/// Shortens a version to major and minor, e.g. `3.5`.
 pub(super) fn short(version: &str) -> String {
     parse_version(version).map_or_else(
         || version.to_owned(),

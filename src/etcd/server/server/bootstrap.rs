@@ -1,5 +1,4 @@
-//! From a data directory, or from nothing, to a member that can start: identity, log,
-//! state machine.
+//! Bootstrap: recovers or creates a member's identity, log and state machine.
 
 mod backend;
 mod initial;
@@ -30,7 +29,7 @@ use initial::{Initial, cluster_id};
 pub(crate) use initial::{attributes_json, parse_members};
 use restart::restart;
 
-/// A member before it runs.
+/// A bootstrapped member that hasn't started yet.
 pub(crate) struct Boot {
     pub(crate) identity: Identity,
     pub(crate) backend: Backend,
@@ -41,7 +40,7 @@ pub(crate) struct Boot {
     pub(crate) applied: Applied,
     /// Commit index of the hard state.
     pub(crate) committed: u64,
-    /// True if the member has been running before.
+    /// Whether the member was recovered from an existing log.
     pub(crate) restarted: bool,
     /// Members of a cluster that this one joins: the log doesn't name them yet.
     pub(crate) remotes: Vec<Member>,
@@ -51,7 +50,7 @@ fn start_error(text: impl Into<String>) -> EtcdError {
     EtcdError::Start(text.into())
 }
 
-/// Opens or makes the data directory.
+/// Opens or creates the data directory.
 pub(crate) async fn boot(config: &Config, peers: &dyn PeerClient) -> Result<Boot, EtcdError> {
     let paths = Paths::of(config);
     make_dir(&config.data_dir)
@@ -89,8 +88,8 @@ pub(crate) async fn boot(config: &Config, peers: &dyn PeerClient) -> Result<Boot
     .await
 }
 
-/// Opens the files on a blocking thread. The lock of the db is waited for as long as
-/// it takes, as the reference does, but not without a word.
+/// Opens the files on a blocking thread. Like etcd, waits indefinitely for the database lock, but
+/// logs that it is waiting.
 async fn open(
     db: &Path,
     work: impl FnOnce() -> Result<Boot, EtcdError> + Send + 'static,
@@ -130,8 +129,8 @@ impl Paths {
     }
 }
 
-/// Others than the member's user may look into a directory that was there before.
-/// Source: `CheckDirPermission`, `client/pkg/fileutil/fileutil.go`, 3.5.16.
+/// Warns if an existing directory is accessible to other users. Source: `CheckDirPermission`,
+/// `client/pkg/fileutil/fileutil.go`, 3.5.16.
 fn warn_of_access(path: &Path) {
     const PRIVATE: u32 = 0o700;
     let Ok(found) = fs::metadata(path) else {
@@ -152,7 +151,7 @@ fn warn_of_access(path: &Path) {
 fn make_dir(path: &Path) -> std::io::Result<()> {
     warn_of_access(path);
     DirBuilder::new().recursive(true).mode(0o700).create(path)?;
-    // As the reference does: a directory that can't be written is told of now.
+    // Like etcd, detect an unwritable directory early.
     let probe = path.join(".touch");
     fs::write(&probe, "")?;
     fs::remove_file(probe)
@@ -162,8 +161,8 @@ fn storage(error: wal::Error) -> EtcdError {
     EtcdError::Storage(error.to_string())
 }
 
-/// True if a member of a new cluster died between making its log and writing its
-/// first entries: nobody can have heard of it, so it is born again.
+/// Whether a new member crashed after creating its log but before writing any entries. No peer can
+/// have heard from it, so it is safe to bootstrap again.
 fn is_stillborn(config: &Config, paths: &Paths) -> Result<bool, EtcdError> {
     if config.state != ClusterState::New || config.force_new_cluster {
         return Ok(false);
@@ -188,8 +187,8 @@ fn is_stillborn(config: &Config, paths: &Paths) -> Result<bool, EtcdError> {
     Ok(true)
 }
 
-/// A member without a log: it writes down who it is, and in a new cluster who all
-/// the members are, as if a leader had added them.
+/// Bootstraps a member that has no log. Records its identity and, for a new cluster, an entry that
+/// adds each initial member.
 fn fresh(
     config: &Config,
     paths: &Paths,
@@ -199,8 +198,8 @@ fn fresh(
     remotes: Vec<Member>,
 ) -> Result<Boot, EtcdError> {
     let backend = Backend::open(config, paths)?;
-    // A restored database, or one whose log is gone, knows members. Those of the new log
-    // have to reach raft, so they are added as if nobody were known.
+    // A restored database, or one that lost its log, already lists members. Clear them, so that the
+    // new log's configuration changes reach raft.
     backend.store.set_membership(mvcc::Membership::default());
     let metadata = Metadata {
         node_id: identity.member_id,

@@ -1,12 +1,12 @@
-//! Time, injected: the state machine and the lessor never ask a clock themselves.
+//! An injectable clock. The state machine and the lessor never read the time themselves.
 
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use mvcc::Millis;
 
-/// What a member needs of time.
+/// A member's source of time.
 pub trait Clock: Send + Sync + 'static {
-    /// Milliseconds on a clock that never goes back.
+    /// Monotonic time in milliseconds.
     fn monotonic(&self) -> Millis;
     /// Milliseconds since 1970.
     fn wall(&self) -> u64;

@@ -19,7 +19,7 @@ const HEALTH_INTERVAL: Duration = Duration::from_secs(5);
 const READY_SHARE: f64 = 0.9;
 
 impl Server {
-    /// The members; linearizable if the request says so.
+    /// Lists the members, linearizably if requested.
     pub async fn member_list(
         &self,
         request: pb::MemberListRequest,
@@ -103,7 +103,7 @@ impl Server {
         })
     }
 
-    /// Makes a learner a voter, asking the leader if that is another member.
+    /// Promotes a learner, forwarding to the leader if necessary.
     pub async fn member_promote(
         &self,
         caller: &Caller,
@@ -139,7 +139,7 @@ impl Server {
         Err(EtcdError::Timeout)
     }
 
-    /// Makes a learner a voter as the leader (the peer request `/members/promote/<id>`).
+    /// Promotes a learner on the leader (the peer request `/members/promote/<id>`).
     pub async fn member_promote_local(&self, id: u64) -> Result<Arc<Membership>, EtcdError> {
         self.wait_applied().await?;
         let status = self.raft_status().await?;
@@ -203,7 +203,7 @@ impl Server {
         Ok(members)
     }
 
-    /// How many voters there are among those wanted, and how many of them have started.
+    /// Counts the voters that match `wanted`, and how many of them have started.
     fn voters_started(&self, wanted: impl Fn(u64) -> bool) -> (usize, usize) {
         let members = self.membership();
         let voters = members
@@ -222,7 +222,7 @@ impl Server {
         }
         if !member.is_learner {
             let (voters, started) = self.voters_started(|_| true);
-            // One running member of one may grow: that is how a restored cluster begins.
+            // A single-member cluster may always grow, as is needed after a restore.
             let alone = started == 1 && voters == 1;
             if !alone && started < quorum(voters + 1) {
                 return Err(EtcdError::NotEnoughStartedMembers);
@@ -252,7 +252,7 @@ impl Server {
         if started < quorum(voters) {
             return Err(EtcdError::NotEnoughStartedMembers);
         }
-        // A member that is down is no part of the active quorum.
+        // A member that is down isn't part of the active quorum.
         if id != self.id() && self.transport().active_since(id).is_none() {
             return Ok(());
         }
@@ -274,8 +274,7 @@ impl Server {
             .collect()
     }
 
-    /// How many of these members have been connected for at least so long; this
-    /// member counts itself.
+    /// How many of `ids` have been connected for `at_least`. This member always counts.
     pub(crate) fn connected_since(&self, ids: &[u64], at_least: Duration) -> usize {
         let now = Instant::now();
         let transport = self.transport();
@@ -290,12 +289,12 @@ impl Server {
     }
 }
 
-/// So many of a number of voters decide.
+/// The quorum size for a number of voters.
 fn quorum(voters: usize) -> usize {
     voters / 2 + 1
 }
 
-/// Refuses URLs that etcd refuses; the others come back sorted.
+/// Validates URLs as etcd does and returns them sorted.
 fn check_urls(mut urls: Vec<String>) -> Result<Vec<String>, EtcdError> {
     let good = |url: &String| {
         let rest = ["http://", "https://", "unix://", "unixs://"]

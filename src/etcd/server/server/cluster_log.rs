@@ -1,5 +1,5 @@
-//! What the log says of members and of the cluster version, by which operators follow a
-//! cluster (`api/membership/cluster.go`, `api/capability.go`).
+//! Log messages for changes to the membership and cluster version (`api/membership/cluster.go`,
+//! `api/capability.go`).
 
 use mvcc::{ConfChanged, Membership};
 
@@ -12,7 +12,7 @@ fn ids(identity: Identity) -> (String, String) {
     )
 }
 
-/// A configuration change that was applied to the members `before`.
+/// Logs a configuration change. `before` is the previous membership.
 pub(super) fn changed(identity: Identity, before: &Membership, change: &ConfChanged) {
     let (cluster, own) = ids(identity);
     match change {
@@ -45,7 +45,7 @@ pub(super) fn changed(identity: Identity, before: &Membership, change: &ConfChan
     }
 }
 
-/// The cluster version before and after an entry; `None` while there is none.
+/// Logs a change of the cluster version; `None` means not decided yet.
 pub(super) fn version(identity: Identity, before: Option<&str>, now: Option<&str>) {
     let Some(to) = now.filter(|_| now != before).map(short) else {
         return;
@@ -61,7 +61,7 @@ pub(super) fn version(identity: Identity, before: Option<&str>, now: Option<&str
         "cluster-version" => to);
 }
 
-/// What a raft snapshot says when the member starts with it.
+/// Logs the membership recovered from a raft snapshot.
 pub(super) fn recovered(identity: Identity, membership: &Membership) {
     let (cluster, own) = ids(identity);
     for member in membership.members.values() {

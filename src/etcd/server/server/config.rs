@@ -1,25 +1,25 @@
-//! What a member is started with. Defaults are those of etcd 3.5.16
-//! (`server/embed/config.go`, `server/config/config.go`).
+//! A member's configuration. Defaults are those of etcd 3.5.16 (`server/embed/config.go`,
+//! `server/config/config.go`).
 
 use std::{path::PathBuf, time::Duration};
 
 /// `--initial-cluster-state`.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum ClusterState {
-    /// A cluster that starts now, all of its members listed in `initial_cluster`.
+    /// Bootstrap a new cluster of the members in `initial_cluster`.
     New,
-    /// A cluster that runs already and that this member was added to.
+    /// Join a running cluster that this member has been added to.
     Existing,
 }
 
 /// `--auto-compaction-mode` and `--auto-compaction-retention`.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum AutoCompaction {
-    /// Nothing is compacted by itself.
+    /// Auto-compaction is disabled.
     Off,
-    /// Keep what was written within the last duration.
+    /// Retain the history for this long.
     Periodic(Duration),
-    /// Keep the last so many revisions.
+    /// Retain this many revisions.
     Revision(i64),
 }
 
@@ -85,11 +85,11 @@ pub struct Config {
     pub initial_corrupt_check: bool,
     /// `--experimental-corrupt-check-time`; zero switches it off.
     pub corrupt_check_time: Duration,
-    /// `--experimental-stop-grpc-service-on-defrag`: gRPC's health service tells probes to
-    /// stay away meanwhile.
+    /// `--experimental-stop-grpc-service-on-defrag`: gRPC's health service reports `NOT_SERVING`
+    /// during defragmentation.
     pub stop_grpc_service_on_defrag: bool,
-    /// `--experimental-bootstrap-defrag-threshold-megabytes`, in bytes: a start defragments
-    /// a database with at least so many that are free. Zero switches it off.
+    /// `--experimental-bootstrap-defrag-threshold-megabytes`, in bytes: defragment on startup if at
+    /// least this much is free. Zero switches it off.
     pub bootstrap_defrag_threshold_bytes: u64,
     /// `--experimental-downgrade-check-time`; zero switches it off.
     pub downgrade_check_time: Duration,
@@ -97,12 +97,12 @@ pub struct Config {
     pub lease_checkpoint: bool,
     /// `--experimental-enable-lease-checkpoint-persist`.
     pub lease_checkpoint_persist: bool,
-    /// `--experimental-memory-mlock`, `--experimental-warning-apply-duration`:
-    /// requests that take longer than this are logged; zero is etcd's 100 ms.
+    /// `--experimental-warning-apply-duration`: requests that take longer than this are logged;
+    /// zero is etcd's 100 ms.
     pub warning_apply_duration: Duration,
     /// `--experimental-max-learners`.
     pub max_learners: usize,
-    /// `--client-cert-auth`: a client's certificate names its user.
+    /// `--client-cert-auth`: the client certificate identifies the user.
     pub client_cert_auth: bool,
     /// `--auth-token`.
     pub auth_token: String,

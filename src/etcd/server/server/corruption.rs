@@ -1,15 +1,15 @@
-//! Comparing hashes with the peers: before serving (`--experimental-initial-corrupt-check`)
-//! and regularly as the leader (`--experimental-corrupt-check-time`).
+//! Corruption checks, which compare hashes with peers: before serving
+//! (`--experimental-initial-corrupt-check`) and periodically on the leader
+//! (`--experimental-corrupt-check-time`).
 //!
-//! What is compared when, and the words, are those of etcd 3.5.16
-//! (`server/etcdserver/corrupt.go`).
+//! The checks and messages follow etcd 3.5.16 (`server/etcdserver/corrupt.go`).
 
 use serde::Deserialize;
 use wire::etcdserverpb::{AlarmRequest, AlarmType, alarm_request::AlarmAction};
 
 use super::{Caller, EtcdError, Server};
 
-/// A peer's answer, as Go writes it: what is zero is left out.
+/// A peer's response. Go omits zero values.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Answer {
@@ -32,7 +32,7 @@ struct PeerHash {
     compact_revision: i64,
 }
 
-/// What the leader's keys and values are like at a moment.
+/// The leader's hash and revisions at one point in time.
 struct Keyspace {
     newest: i64,
     compact_revision: i64,
@@ -40,7 +40,7 @@ struct Keyspace {
 }
 
 impl Keyspace {
-    /// Whether nothing was written since `before` and the hash is another all the same.
+    /// Whether the hash changed although nothing was written since `before`.
     fn contradicts(&self, before: &Self) -> bool {
         self.hash != before.hash
             && self.newest == before.newest
@@ -51,16 +51,16 @@ impl Keyspace {
 /// What can be wrong with a follower; one can be wrong in several ways.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Finding {
-    /// It has revisions that the leader has not.
+    /// Its revision is ahead of the leader's.
     Revision,
-    /// It has compacted what the leader has not.
+    /// Its compaction is ahead of the leader's.
     CompactRevision,
-    /// It has other keys or values than the leader had.
+    /// Its hash differs from the leader's.
     Hash,
 }
 
-/// A follower is asked between two looks at the leader's keys, so it may be behind the
-/// second but not before it.
+/// The follower is queried between two samples of the leader, so it may be behind the second but
+/// not ahead of it.
 fn findings(before: &Keyspace, after: &Keyspace, peer: &PeerHash) -> Vec<Finding> {
     let comparable = peer.compact_revision == before.compact_revision;
     let all = [
@@ -101,9 +101,9 @@ impl Finding {
 }
 
 impl Server {
-    /// Refuses to start with other data than the peers have. Peers that can't tell are
-    /// passed over. (Why they can't is told once for each of their URLs; 3.5.16 has a
-    /// warning more for each reason, but loses the reason before it gets there.)
+    /// Refuses to start if this member's hash differs from a peer's. Peers that can't provide a
+    /// hash are skipped, with one warning per URL. (etcd 3.5.16 has further warnings for each
+    /// cause, but loses the cause before reaching them.)
     pub(crate) async fn check_initially(&self) -> Result<(), EtcdError> {
         let id = format!("{:x}", self.id());
         crate::info!("etcdserver/corrupt.go:96", "starting initial corruption check",
@@ -132,7 +132,7 @@ impl Server {
                 "local-member-revision" => own.newest,
                 "local-member-compact-revision" => own.compact_revision,
                 "local-member-hash" => own.hash,
-                // 3.5.16 shows what its answers leave out.
+                // etcd 3.5.16 logs an ID that its responses don't include.
                 "remote-peer-id" => "0",
                 "remote-peer-endpoints" => peer.endpoints,
                 "remote-peer-revision" => peer.revision,
@@ -149,8 +149,8 @@ impl Server {
         Ok(())
     }
 
-    /// As the leader, compares with the peers every so often and raises the alarm
-    /// CORRUPT if they differ.
+    /// On the leader, periodically compares hashes with peers and raises the CORRUPT alarm on a
+    /// mismatch.
     pub(crate) async fn check_regularly(self) {
         let interval = self.0.config.corrupt_check_time;
         if interval.is_zero() {

@@ -1,5 +1,4 @@
-//! The announcement that a cluster is going back by one minor version
-//! (`Maintenance.Downgrade`).
+//! Downgrading a cluster by one minor version (`Maintenance.Downgrade`).
 
 use std::time::Duration;
 
@@ -17,7 +16,7 @@ use super::{Caller, EtcdError, Server};
 type Version = (i64, i64);
 
 impl Server {
-    /// Looks whether a downgrade would be accepted, announces it, or takes that back.
+    /// Validates, enables or cancels a downgrade.
     pub async fn downgrade(
         &self,
         request: &DowngradeRequest,
@@ -32,7 +31,7 @@ impl Server {
 
     async fn downgrade_validate(&self, target: &str) -> Result<DowngradeResponse, EtcdError> {
         let target = cluster_version(target).ok_or(EtcdError::WrongDowngradeVersionFormat)?;
-        // What is announced in the cluster, not only what this member knows of.
+        // Make sure that the local downgrade state is current.
         self.linearizable_read_notify().await?;
         let present = self.cluster_version();
         let present = present.ok_or(EtcdError::ClusterVersionUnavailable)?;
@@ -70,8 +69,8 @@ impl Server {
         self.downgrade_set(DowngradeInfoSetRequest::default()).await
     }
 
-    /// Puts it into the log. The reference's 3.5 applies such an entry and tells nobody,
-    /// so that whoever asked runs out of time although it has been done; so it is here.
+    /// Proposes the downgrade state. etcd 3.5 applies this entry without notifying the waiter, so
+    /// the request times out even though it succeeded. We do the same.
     async fn downgrade_set(
         &self,
         set: DowngradeInfoSetRequest,
@@ -88,7 +87,7 @@ impl Server {
         }
     }
 
-    /// As the leader, takes the announcement back when every member has arrived there.
+    /// On the leader, cancels the downgrade once every member has reached the target version.
     pub(crate) async fn monitor_downgrade(self) {
         let period = self.0.config.downgrade_check_time;
         if period == Duration::ZERO {
@@ -107,7 +106,7 @@ impl Server {
             crate::info!("etcdserver/server.go:2748", "the cluster has been downgraded",
                 "cluster-version" => downgrade.target_version);
             match self.downgrade_cancel().await {
-                // The reference's way of saying that it is done.
+                // A timeout is how etcd reports success here.
                 Ok(_) | Err(EtcdError::Timeout) => {}
                 Err(error) => crate::warn!("etcdserver/server.go:2751",
                     "failed to cancel downgrade", "error" => error.to_string()),
@@ -145,7 +144,7 @@ impl Server {
 /// "3.4.0", "3.4.7-rc.1" and "3.4" are all version 3.4.
 pub(crate) fn cluster_version(text: &str) -> Option<Version> {
     let whole = |text: &str| {
-        // A version may carry a name of its own behind its numbers.
+        // Ignore pre-release and build suffixes.
         let numbers = text.split(['-', '+']).next().unwrap_or_default();
         let parts: Vec<&str> = numbers.splitn(3, '.').collect();
         let [major, minor, patch] = parts[..] else {

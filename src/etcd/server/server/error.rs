@@ -1,10 +1,10 @@
-//! What a request to the member can fail with. The texts are etcd's
-//! (`api/v3rpc/rpctypes/error.go`), because clients compare them.
+//! Server errors. The messages are etcd's (`api/v3rpc/rpctypes/error.go`), because clients compare
+//! them.
 
-/// Errors of the member's own; those of the state machine are passed through.
+/// A server error, or a wrapped state machine error.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum EtcdError {
-    /// What the state machine says.
+    /// A state machine error.
     #[error(transparent)]
     State(#[from] mvcc::Error),
     #[error("etcdserver: no leader")]
@@ -74,10 +74,10 @@ pub enum EtcdError {
     /// The sender of a peer message, or this member itself, is no longer in the cluster.
     #[error("the member has been permanently removed from the cluster")]
     Removed,
-    /// etcd has no words for clients here and shows what went wrong inside.
+    /// etcd has no client-facing message for this, and returns the internal error.
     #[error("{0}")]
     Other(String),
-    /// A peer could not be asked; the text says which and why.
+    /// A request to a peer failed.
     #[error("{0}")]
     Peer(String),
     /// The member can't start; the text says what, why and what to do.
@@ -86,16 +86,16 @@ pub enum EtcdError {
     /// The disk or a file in the data directory failed; the text says which.
     #[error("{0}")]
     Storage(String),
-    /// The member can't go on, and the reference panics here: it logs the reason at that
-    /// level and ends with status 2.
+    /// A fatal error on which etcd panics: it logs the reason at that level and exits with status
+    /// 2.
     #[error("{message}{}", behind(.error))]
     Panic {
-        /// The place in etcd 3.5.16 that says the same thing.
+        /// The source location of the same message in etcd 3.5.16.
         caller: &'static str,
         message: String,
-        /// The file that it is about, if the reference names it.
+        /// The affected file, if etcd logs it.
         path: Option<String>,
-        /// What went wrong below, if the message does not say it all.
+        /// The underlying error, if any.
         error: Option<String>,
     },
 }
@@ -120,7 +120,7 @@ impl EtcdError {
         }
     }
 
-    /// Why a task gave no answer: it panicked, or the member ends and let it go.
+    /// The error for a task that panicked or was cancelled by shutdown.
     pub(crate) fn of_task(error: tokio::task::JoinError) -> Self {
         let Ok(panic) = error.try_into_panic() else {
             return Self::Stopped;
@@ -133,7 +133,7 @@ impl EtcdError {
         Self::Storage(format!("a server task panicked: {text}"))
     }
 
-    /// The gRPC code that etcd answers with.
+    /// The gRPC status code that etcd returns for this error.
     pub fn code(&self) -> i32 {
         const UNKNOWN: i32 = 2;
         const INVALID_ARGUMENT: i32 = 3;

@@ -1,4 +1,4 @@
-//! Where the transport delivers to.
+//! Delivers messages from the peer transport to the raft loop.
 
 use std::{io, path::PathBuf, sync::Weak, sync::atomic::Ordering, time::Duration};
 

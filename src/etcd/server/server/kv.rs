@@ -1,4 +1,4 @@
-//! Keys and values: reads, and writes through the log.
+//! The KV API: reads, and writes proposed through raft.
 
 use std::{
     sync::Arc,
@@ -28,7 +28,7 @@ use crate::{
 const MAX_APPLY_GAP: u64 = 5000;
 
 impl Server {
-    /// Range. Linearizable unless the request says otherwise.
+    /// Reads a range of keys. Linearizable unless the request says otherwise.
     pub async fn range(
         &self,
         caller: &Caller,
@@ -63,7 +63,7 @@ impl Server {
         }
     }
 
-    /// Put.
+    /// Writes a key.
     pub async fn put(
         &self,
         caller: &Caller,
@@ -83,7 +83,7 @@ impl Server {
         }
     }
 
-    /// DeleteRange.
+    /// Deletes a range of keys.
     pub async fn delete_range(
         &self,
         caller: &Caller,
@@ -103,7 +103,7 @@ impl Server {
         }
     }
 
-    /// Txn. One without writes is answered without a log entry.
+    /// Runs a transaction. Read-only ones bypass the log.
     pub async fn txn(
         &self,
         caller: &Caller,
@@ -137,7 +137,7 @@ impl Server {
         }
     }
 
-    /// Compact. With `physical` it returns after the revisions are gone from the disk.
+    /// Compacts the history. With `physical` it returns after the revisions are gone from the disk.
     pub async fn compact(
         &self,
         caller: &Caller,
@@ -154,7 +154,7 @@ impl Server {
         };
         if physical {
             self.compacted_up_to(revision).await?;
-            // A crash must not begin the finished compaction again.
+            // Commit, so that a crash doesn't restart the finished compaction.
             self.blocking(|store| super::background::commit(store))
                 .await?;
         }
@@ -163,7 +163,7 @@ impl Server {
         Ok(response)
     }
 
-    /// Waits until no compaction of this revision or an older one is left to be done.
+    /// Waits until all compactions up to `revision` have finished.
     pub(crate) async fn compacted_up_to(&self, revision: i64) -> Result<(), EtcdError> {
         while self
             .0
@@ -190,7 +190,7 @@ impl Server {
         }
     }
 
-    /// Runs something on the store where it may wait for the disk.
+    /// Runs a store operation on a blocking thread.
     pub(crate) async fn blocking<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Arc<mvcc::Store>) -> mvcc::Result<T> + Send + 'static,
@@ -202,8 +202,8 @@ impl Server {
         }
     }
 
-    /// [`Server::propose`], but not if the request may not fit into the quota; then
-    /// the alarm is raised (`quota.go` and `v3rpc/quota.go` of the reference).
+    /// Like [`Server::propose`], but fails and raises the NOSPACE alarm if the request could exceed
+    /// the quota (etcd's `quota.go` and `v3rpc/quota.go`).
     pub(crate) async fn propose_within_quota(
         &self,
         caller: &Caller,
@@ -217,7 +217,7 @@ impl Server {
         self.propose(caller, request).await
     }
 
-    /// Puts the NOSPACE alarm of this member into the log.
+    /// Proposes a NOSPACE alarm for this member.
     pub(crate) async fn raise_nospace(&self) {
         let alarm = pb::AlarmRequest {
             member_id: self.id(),
@@ -228,8 +228,7 @@ impl Server {
         let _ = self.alarm(&Caller::nobody(), alarm).await;
     }
 
-    /// Puts a request into the log, with the name of who asks, and waits until this
-    /// member has applied it.
+    /// Proposes a request with the caller's identity, and waits until this member has applied it.
     pub(crate) async fn propose(
         &self,
         caller: &Caller,
@@ -261,7 +260,7 @@ impl Server {
         }
     }
 
-    /// Puts a configuration change into the log; the members after it.
+    /// Proposes a configuration change and returns the resulting membership.
     pub(crate) async fn propose_change(
         &self,
         mut change: ConfChange,

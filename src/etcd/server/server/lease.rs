@@ -35,7 +35,7 @@ impl Server {
         }
     }
 
-    /// Revokes a lease with its keys.
+    /// Revokes a lease and deletes its keys.
     pub async fn lease_revoke(
         &self,
         caller: &Caller,
@@ -54,7 +54,7 @@ impl Server {
         }
     }
 
-    /// Renews a lease, asking the leader if that is another member; the TTL in seconds.
+    /// Renews a lease, forwarding to the leader if necessary. Returns the TTL in seconds.
     pub async fn lease_keep_alive(&self, id: i64) -> Result<i64, EtcdError> {
         if self.is_leader() {
             match self.lease_renew_local(id).await {
@@ -105,8 +105,7 @@ impl Server {
                     }
                     return Ok(ttl);
                 }
-                // It is past its time and being revoked: whoever renews it must not be
-                // told that it lives.
+                // The lease has expired and is being revoked, so the renewal must not succeed.
                 Renewed::Expiring => tokio::select! {
                     () = tokio::time::sleep(Duration::from_millis(50)) => {}
                     () = self.0.stopping.cancelled() => return Err(EtcdError::Stopped),
@@ -124,7 +123,7 @@ impl Server {
         let _ = self.propose(&Caller::nobody(), request).await;
     }
 
-    /// Time left. The keys of a lease are named only to those who may read them all.
+    /// A lease's remaining TTL. Listing its keys requires read access to all of them.
     pub async fn lease_time_to_live(
         &self,
         caller: &Caller,
@@ -147,7 +146,7 @@ impl Server {
         Ok(response)
     }
 
-    /// Time left, asking the leader if that is another member.
+    /// A lease's remaining TTL, forwarding to the leader if necessary.
     async fn lease_time_to_live_anywhere(
         &self,
         request: pb::LeaseTimeToLiveRequest,
@@ -178,7 +177,7 @@ impl Server {
         Err(EtcdError::Timeout)
     }
 
-    /// Time left, as the leader (the peer request `/leases/internal`).
+    /// A lease's remaining TTL, on the leader (the peer request `/leases/internal`).
     pub async fn lease_time_to_live_local(
         &self,
         request: pb::LeaseTimeToLiveRequest,
@@ -221,8 +220,7 @@ impl Server {
         }
     }
 
-    /// True if this member is surely the leader still: it has been ticking, or a
-    /// quorum says so.
+    /// Confirms that this member is still the leader, by recent ticks or by asking a quorum.
     pub(crate) async fn ensure_leadership(&self) -> bool {
         let ticked = self
             .0
@@ -237,7 +235,7 @@ impl Server {
         matches!(read.await, Ok(Ok(()))) && self.is_leader()
     }
 
-    /// The leader's peer URLs, as soon as there is a leader that this member knows.
+    /// Waits for a known leader and returns its peer URLs.
     pub(crate) async fn wait_leader(&self, deadline: Instant) -> Result<Vec<String>, EtcdError> {
         loop {
             if let Some(leader) = self.membership().members.get(&self.leader()) {

@@ -13,10 +13,10 @@ use wire::raftpb::Message;
 
 use super::{EtcdError, FollowerStats};
 
-/// A future in a box, so that the traits here can be trait objects.
+/// A boxed future, so that the traits here can be trait objects.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
-/// Who this member is; goes into the headers of every peer request.
+/// This member's identity, sent in the headers of every peer request.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Identity {
     /// `X-Etcd-Cluster-ID`.
@@ -25,7 +25,7 @@ pub struct Identity {
     pub member_id: u64,
 }
 
-/// Makes what the member needs from the network. Given to `Server::start`.
+/// A factory for the peer client and the transport, passed to `Server::start`.
 pub trait Network: Send + Sync + 'static {
     /// A client for single requests to peers, usable before the member has an identity.
     fn peer_client(&self) -> Arc<dyn PeerClient>;
@@ -52,29 +52,29 @@ pub trait SnapshotSource: Send {
 
 /// Sends raft messages to peers. Nothing here blocks.
 pub trait Transport: Send + Sync {
-    /// Sends messages, in order for each receiver. A message that can't be sent is
-    /// dropped and told to [`RaftInbox::report_unreachable`]. `MsgSnap` never comes here.
+    /// Sends messages, in order for each receiver. A message that can't be sent is dropped and
+    /// reported to [`RaftInbox::report_unreachable`]. `MsgSnap` never comes here.
     fn send(&self, messages: Vec<Message>);
     /// Sends a `MsgSnap` followed by the db file (rafthttp's POST to `/raft/snapshot`),
     /// then tells [`RaftInbox::report_snapshot`].
     fn send_snapshot(&self, message: Message, db: Box<dyn SnapshotSource>);
-    /// Starts to talk with a member of the cluster.
+    /// Connects to a cluster member.
     fn add_peer(&self, id: u64, urls: Vec<String>);
-    /// Knows a member that may need a catch-up before it is in the configuration.
+    /// Adds a member that may need to catch up before it is in the configuration.
     fn add_remote(&self, id: u64, urls: Vec<String>);
-    /// Stops talking with it.
+    /// Disconnects from a peer.
     fn remove_peer(&self, id: u64);
-    /// Stops talking with everyone, but this member itself stays up.
+    /// Disconnects from all peers, but keeps the transport running.
     fn remove_all_peers(&self);
-    /// Changes where a peer is.
+    /// Updates a peer's URLs.
     fn update_peer(&self, id: u64, urls: Vec<String>);
     /// Since when the peer has been reachable; `None` while it is not.
     fn active_since(&self, id: u64) -> Option<Instant>;
-    /// How sending appends to each peer went so far.
+    /// Append statistics for each peer.
     fn follower_stats(&self) -> Vec<(u64, FollowerStats)> {
         Vec::new()
     }
-    /// Ends every connection; no call to the inbox follows.
+    /// Closes all connections. The inbox isn't called afterwards.
     fn stop(&self);
 }
 
@@ -82,12 +82,12 @@ pub trait Transport: Send + Sync {
 pub trait IncomingSnapshot: Send {
     /// Appends bytes. Blocking.
     fn write(&mut self, bytes: &[u8]) -> io::Result<()>;
-    /// Syncs the file and gives it its name `%016x.snap.db`. Call it before
-    /// [`RaftInbox::process`] gets the message.
+    /// Syncs the file and renames it to `%016x.snap.db`. Call it before [`RaftInbox::process`] gets
+    /// the message.
     fn finish(self: Box<Self>) -> io::Result<PathBuf>;
 }
 
-/// Where the transport's listener delivers to.
+/// Receives incoming messages from the transport.
 pub trait RaftInbox: Send + Sync + 'static {
     /// Steps a message. `Err(EtcdError::Removed)` if the sender has been removed
     /// (the listener answers 403 with etcd's words).
@@ -96,7 +96,7 @@ pub trait RaftInbox: Send + Sync + 'static {
     fn is_id_removed(&self, id: u64) -> bool;
     /// The last message to the peer was lost.
     fn report_unreachable(&self, id: u64);
-    /// How the sending of a snapshot ended.
+    /// Reports whether a snapshot was sent successfully.
     fn report_snapshot(&self, id: u64, ok: bool);
     /// Begins to receive the db file of a snapshot with this index.
     fn receive_snapshot(&self, index: u64) -> io::Result<Box<dyn IncomingSnapshot>>;
@@ -121,7 +121,7 @@ pub struct PeerVersions {
     pub cluster: String,
 }
 
-/// Single requests to the peer port of another member.
+/// One-off HTTP requests to another member's peer port.
 pub trait PeerClient: Send + Sync {
     /// `GET <url>/members`.
     fn members(

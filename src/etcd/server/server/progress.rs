@@ -1,4 +1,4 @@
-//! How far the member is, and who waits for it.
+//! The member's raft progress, and the requests waiting on it.
 
 use std::{
     collections::HashMap,
@@ -19,7 +19,7 @@ pub(crate) struct Progress {
     pub(crate) lead: watch::Sender<u64>,
     /// Counts leaders: changes when a new one is known, not when one is lost.
     pub(crate) leaders: watch::Sender<u64>,
-    /// Counts entries that a new leader begins its term with, as they are applied.
+    /// Incremented when the first entry of a new leader's term is applied.
     pub(crate) first_commits: watch::Sender<u64>,
     /// Index of the newest applied entry.
     pub(crate) applied: watch::Sender<u64>,
@@ -67,12 +67,12 @@ impl Progress {
     }
 }
 
-/// What became of a proposal.
+/// The result of a proposal.
 #[derive(Debug)]
 pub(crate) enum Outcome {
     Applied(Result<Response, mvcc::Error>),
     Changed(Result<Arc<Membership>, mvcc::Error>),
-    /// It never came into the log.
+    /// The proposal never entered the log.
     Dropped(EtcdError),
 }
 
@@ -81,7 +81,7 @@ pub(crate) enum Outcome {
 pub(crate) struct Waiters(Arc<Mutex<HashMap<u64, oneshot::Sender<Outcome>>>>);
 
 impl Waiters {
-    /// Waits for a request; forgotten when the returned value is dropped.
+    /// Registers a waiter for a request. Dropping it unregisters it.
     pub(crate) fn register(&self, id: u64) -> Waiter {
         let (sender, receiver) = oneshot::channel();
         self.lock().insert(id, sender);
@@ -92,7 +92,7 @@ impl Waiters {
         }
     }
 
-    /// Tells who waits for it, if anyone.
+    /// Notifies the request's waiter, if any.
     pub(crate) fn tell(&self, id: u64, outcome: Outcome) {
         let waiting = self.lock().remove(&id);
         if let Some(sender) = waiting {
@@ -101,7 +101,7 @@ impl Waiters {
         }
     }
 
-    /// True if someone waits for it.
+    /// Whether the request has a waiter.
     pub(crate) fn has(&self, id: u64) -> bool {
         self.lock().contains_key(&id)
     }
@@ -125,8 +125,8 @@ impl Drop for Waiter {
     }
 }
 
-/// Makes ids of requests that are unique in the cluster: two bytes of the member's
-/// id, five of the wall clock in milliseconds, one counted (`pkg/idutil`).
+/// Generates cluster-unique request IDs: two bytes of the member ID, five of the time in
+/// milliseconds, and a one-byte counter (`pkg/idutil`).
 pub(crate) struct RequestIds {
     prefix: u64,
     suffix: AtomicU64,

@@ -1,4 +1,4 @@
-//! Linearizable reads: one question to the leader for all reads that wait.
+//! Linearizable reads. All waiting reads share one read index request to the leader.
 
 use std::{sync::Arc, time::Duration};
 
@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{measures::measures, raft::events::Event};
 
-/// After so long without an answer the leader is asked again (`readIndexRetryTime`).
+/// Retry interval for an unanswered read index request (`readIndexRetryTime`).
 const RETRY: Duration = Duration::from_millis(500);
 
 pub(crate) type Waiting = oneshot::Sender<Result<(), EtcdError>>;
@@ -84,7 +84,7 @@ impl Reads {
                     biased;
                     answer = self.answers.recv() => match answer {
                         Some((context, index)) if context == id => return Ok(index),
-                        // The answer to a question that was given up.
+                        // A response to an abandoned request.
                         Some(_) => {}
                         None => return Err(EtcdError::Stopped),
                     },

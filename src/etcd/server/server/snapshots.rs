@@ -1,5 +1,5 @@
-//! The raft snapshot of a member: what goes into a `.snap` file, and the db file that
-//! goes with it to a slow follower.
+//! Raft snapshots: the contents of a `.snap` file, and the db file that is sent with it to a slow
+//! follower.
 
 use std::io;
 
@@ -27,7 +27,7 @@ pub(crate) fn snapshot(
     }
 }
 
-/// Takes the v2 store out of a snapshot (`assertNoV2StoreContent` gives the warning).
+/// Restores the v2 store from a snapshot (`assertNoV2StoreContent` gives the warning).
 pub(crate) fn recover_v2(store: &Store, snapshot: &pb::Snapshot) -> Result<(), String> {
     // A snapshot of a log that was made by hand may have no data.
     if snapshot.data().is_empty() {

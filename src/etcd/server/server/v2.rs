@@ -11,15 +11,15 @@ use wire::etcdserverpb as pb;
 use super::{EtcdError, Server, progress::Outcome};
 use crate::raft::events::Event;
 
-/// How often the leader says how late it is (`SyncTicker`).
+/// How often the leader proposes a SYNC entry with the current time (`SyncTicker`).
 const SYNC_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Why a v2 request failed.
 #[derive(Debug)]
 pub(crate) enum Refused {
-    /// The store said no.
+    /// The v2 store returned an error.
     Store(v2::Error),
-    /// It never got there, or nobody knows.
+    /// The request didn't reach the store, or its outcome is unknown.
     Server(EtcdError),
 }
 
@@ -35,8 +35,8 @@ impl Server {
         i64::try_from(self.0.clock.wall() * 1_000_000).unwrap_or(i64::MAX)
     }
 
-    /// Answers a v2 request that is not a watch: `GET` and `HEAD` from what this member
-    /// knows, unless the former asks for a quorum, all others through the log.
+    /// Handles any v2 request except a watch. `HEAD` and non-quorum `GET` are served locally;
+    /// everything else is proposed.
     pub(crate) async fn do_v2(&self, mut request: pb::Request) -> Result<Arc<v2::Event>, Refused> {
         if request.method == "GET" && request.quorum {
             request.method = "QGET".into();
@@ -75,8 +75,8 @@ impl Server {
         )
     }
 
-    /// Puts a v2 request into the log, which is how 3.5 publishes attributes and
-    /// versions, and waits until it is applied here.
+    /// Proposes a v2 request, which is how 3.5 publishes attributes and versions, and waits until
+    /// it is applied here.
     pub(crate) async fn propose_v2(&self, request: pb::Request) -> Result<(), EtcdError> {
         self.propose_v2_for_answer(request).await.map(drop)
     }
@@ -93,8 +93,8 @@ impl Server {
         }
     }
 
-    /// As the leader, puts the time into the log as long as anything expires in the v2
-    /// store: every member then removes the same keys at the same entry.
+    /// On the leader, proposes the current time while any v2 key has a TTL, so that all members
+    /// expire the same keys at the same entry.
     pub(crate) async fn sync_v2(self) {
         loop {
             tokio::time::sleep(SYNC_INTERVAL).await;
@@ -106,7 +106,7 @@ impl Server {
                 time: self.v2_now(),
                 ..pb::Request::default()
             };
-            // Any other trouble passes: the next one says it again.
+            // Other errors are ignored; the next tick retries.
             if let Err(EtcdError::Stopped) = self.propose_v2(request).await {
                 return;
             }

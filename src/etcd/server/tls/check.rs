@@ -1,6 +1,5 @@
-//! Checks of a client's certificate beyond its chain: revocation, names, and
-//! whether the address it comes from is one that the certificate is for
-//! (`client/pkg/transport/listener_tls.go`).
+//! Checks of a client's certificate beyond its chain: revocation, names, and whether the client's
+//! address matches a SAN (`client/pkg/transport/listener_tls.go`).
 
 use std::{
     collections::BTreeSet,
@@ -12,17 +11,17 @@ use std::{
 use rustls_pki_types::{CertificateDer, pem::PemObject};
 use x509_parser::prelude::{CertificateRevocationList, FromDer, GeneralName, X509Certificate};
 
-/// What the reference says of a certificate without an allowed name, whoever showed it.
+/// etcd's error for a certificate without an allowed name, whether a client's or a server's.
 pub(super) const NOT_ALLOWED: &str = "client certificate authentication failed";
 
-/// What a certificate must be, besides signed by the right CA.
+/// Requirements on a certificate beyond a valid chain.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PeerCheck {
-    /// Common names let in; empty lets all in.
+    /// Allowed common names; empty allows all.
     pub allowed_cns: Vec<String>,
-    /// Host names, one of which the certificate must be for; empty lets all in.
+    /// The certificate must be valid for one of these host names; empty allows all.
     pub allowed_hostnames: Vec<String>,
-    /// A list of revoked certificates, read anew for every connection.
+    /// A certificate revocation list, reloaded for every connection.
     pub crl_file: Option<PathBuf>,
     /// Whether the client's address must be in the certificate, if it has any.
     pub san: bool,
@@ -81,7 +80,7 @@ impl Names {
     }
 }
 
-/// A name of a certificate against a host name; `*` stands for one label at the front.
+/// Matches a certificate name against a host. A leading `*` matches one label.
 fn covers_dns(name: &str, host: &str) -> bool {
     let (name, host) = (
         name.to_ascii_lowercase(),
@@ -102,7 +101,7 @@ impl PeerCheck {
         *self == Self::default()
     }
 
-    /// Whether the certificate has one of the names that are let in.
+    /// Whether the certificate has an allowed name.
     #[must_use]
     pub fn allows(&self, leaf: &CertificateDer<'_>) -> bool {
         if self.allowed_cns.is_empty() && self.allowed_hostnames.is_empty() {
@@ -117,10 +116,10 @@ impl PeerCheck {
         }
     }
 
-    /// Checks the chain that a client showed, if it showed one.
+    /// Checks the client's chain, if it presented one.
     ///
     /// # Errors
-    /// Why the client is sent away, in the reference's words.
+    /// etcd's reason for rejecting the client.
     pub async fn check(
         &self,
         chain: &[CertificateDer<'_>],
@@ -164,8 +163,8 @@ async fn check_san(names: &Names, remote: IpAddr) -> Result<(), String> {
     ))
 }
 
-/// Whether one of the names leads to the address, by the hosts file backwards
-/// (the only way that a wildcard can match) or by the resolver forwards.
+/// Whether any name matches the address, by reverse lookup in the hosts file (the only way to match
+/// a wildcard) or by forward lookup.
 async fn resolves_to(dns: &[String], remote: IpAddr) -> bool {
     let hosts = fs::read_to_string("/etc/hosts").unwrap_or_default();
     if names_of_address(&hosts, remote)

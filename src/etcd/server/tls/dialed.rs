@@ -1,6 +1,6 @@
-//! What a member checks of a peer that it dials, besides the chain and the host name: the
-//! reference asks the names of `--peer-cert-allowed-cn` and `-hostname` of both ends of a
-//! connection (`baseConfig` in `client/pkg/transport/listener.go`, 3.5.16).
+//! Extra certificate checks when dialling a peer. etcd applies `--peer-cert-allowed-cn` and
+//! `-hostname` to both ends of a connection (`baseConfig` in `client/pkg/transport/listener.go`,
+//! 3.5.16).
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use rustls_pki_types::{CertificateDer, ServerName, UnixTime};
 use super::PeerCheck;
 use super::check::NOT_ALLOWED;
 
-/// Lets in who has a good chain and one of the allowed names.
+/// Accepts a peer with a valid chain and an allowed name.
 #[derive(Debug)]
 pub(super) struct AllowedPeer {
     pub chain: GoClient,
@@ -68,8 +68,7 @@ impl ServerCertVerifier for AllowedPeer {
     }
 }
 
-/// Takes any certificate of whoever has its key: members that made their certificates
-/// themselves have nobody to vouch for them.
+/// Accepts any certificate whose key the peer holds, since self-signed certificates have no CA.
 #[derive(Debug)]
 pub(super) struct AnyPeer(pub Arc<CryptoProvider>);
 

@@ -1,4 +1,4 @@
-//! `--auto-tls` and `--peer-auto-tls`: a certificate that a member makes for itself, once
+//! `--auto-tls` and `--peer-auto-tls`: a self-signed certificate, generated on first start
 //! (`SelfCert` in `client/pkg/transport/listener.go`, 3.5.16).
 
 use std::{
@@ -17,8 +17,8 @@ use time::{Duration, OffsetDateTime};
 
 use super::{TlsError, TlsInfo};
 
-/// The certificate in `dir`, made for these host names and addresses if it is not there
-/// yet. It is valid for so many years of 365 days; 0 is refused.
+/// Returns the certificate in `dir`, generating it for `hosts` if it is missing. It is valid for
+/// `years` times 365 days; 0 is an error.
 ///
 /// # Errors
 /// See [`TlsError`].
@@ -37,7 +37,7 @@ pub fn self_signed(dir: &Path, hosts: &[String], years: u64) -> Result<TlsInfo, 
         .mode(0o700)
         .create(dir)
         .map_err(|error| failed(dir, &error))?;
-    // The reference names them by whole paths, which the log shows.
+    // etcd logs absolute paths.
     let dir = std::path::absolute(dir).map_err(|error| failed(dir, &error))?;
     let (cert, key) = (dir.join("cert.pem"), dir.join("key.pem"));
     if !cert.exists() || !key.exists() {
@@ -85,8 +85,8 @@ fn shown(date: OffsetDateTime) -> String {
         .to_string()
 }
 
-/// A certificate and its key as PEM. The reference's key is on the curve P-521, which rcgen
-/// has only with another library than ring.
+/// A certificate and its key as PEM. The reference's key is on the curve P-521, which rcgen doesn't
+/// support with ring.
 fn issue(hosts: &[String], until: OffsetDateTime) -> Result<(String, String), TlsError> {
     let failed = |error: rcgen::Error| TlsError::Generate(error.to_string());
     let mut serial = [0; 16];

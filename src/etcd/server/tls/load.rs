@@ -1,4 +1,4 @@
-//! Reads certificates and keys, again when their files have changed.
+//! Loads certificates and keys, and reloads them when their files change.
 
 use std::{
     fs,
@@ -74,10 +74,10 @@ pub(super) fn system_roots() -> Result<RootCertStore, TlsError> {
     Err(TlsError::NoRoots(SYSTEM_ROOTS.join(", ")))
 }
 
-/// What tells that a file is another one than before.
+/// File metadata used to detect changes.
 type Stamp = [(u64, i64, i64, u64); 2];
 
-/// A certificate and its key, kept fresh.
+/// A certificate and its key, reloaded when they change.
 #[derive(Debug)]
 pub(super) struct Pair {
     cert: PathBuf,
@@ -87,7 +87,7 @@ pub(super) struct Pair {
 }
 
 impl Pair {
-    /// Reads both files; fails if they do not fit.
+    /// Reads both files; fails if they do not match.
     pub(super) fn open(
         cert: &Path,
         key: &Path,
@@ -103,7 +103,7 @@ impl Pair {
         })
     }
 
-    /// The present pair; `None`, with a warning, while the files are no good.
+    /// The current pair; `None`, with a warning, while the files are invalid.
     fn current(&self) -> Option<Arc<CertifiedKey>> {
         let now = stamp(&self.cert, &self.key);
         let mut cached = self.cached.lock();

@@ -1,6 +1,6 @@
-//! TLS as etcd's flags describe it (`client/pkg/transport/listener.go`), by
-//! rustls and ring. Certificates and keys are read again when their files
-//! change, so that they can be renewed without a restart; the CA is read once.
+//! TLS configuration from etcd's flags (`client/pkg/transport/listener.go`), using rustls and ring.
+//! Certificates and keys are reloaded when their files change, so that they can be renewed without
+//! a restart; the CA is read once.
 
 mod check;
 mod dialed;
@@ -38,9 +38,9 @@ pub enum TlsError {
     /// Only one of certificate and key was given.
     #[error("KeyFile and CertFile must both be present[key: {key}, cert: {cert}]")]
     HalfPair {
-        /// What `--key-file` says.
+        /// The value of `--key-file`.
         key: String,
-        /// What `--cert-file` says.
+        /// The value of `--cert-file`.
         cert: String,
     },
     /// Only one of the explicit client certificate and key was given.
@@ -48,12 +48,12 @@ pub enum TlsError {
         "ClientKeyFile and ClientCertFile must both be present or both absent: key: {key}, cert: {cert}]"
     )]
     HalfClientPair {
-        /// What `--client-key-file` says.
+        /// The value of `--client-key-file`.
         key: String,
-        /// What `--client-cert-file` says.
+        /// The value of `--client-cert-file`.
         cert: String,
     },
-    /// Names and host names exclude each other.
+    /// Allowed common names and host names are mutually exclusive.
     #[error(
         "AllowedCNs and AllowedHostnames are mutually exclusive (cns={cns:?}, hostnames={hostnames:?})"
     )]
@@ -63,10 +63,10 @@ pub enum TlsError {
         /// `--peer-cert-allowed-hostname`.
         hostnames: Vec<String>,
     },
-    /// A cipher suite that nobody knows.
+    /// An unknown cipher suite.
     #[error("unexpected TLS cipher suite {0:?}")]
     UnknownCipherSuite(String),
-    /// A cipher suite of old that rustls leaves out on purpose.
+    /// A legacy cipher suite that rustls deliberately omits.
     #[error(
         "TLS cipher suite {0:?} is not supported by this server, which requires forward secrecy and authenticated encryption; use an ECDHE suite with GCM or CHACHA20"
     )]
@@ -74,15 +74,15 @@ pub enum TlsError {
     /// A file can't be read.
     #[error("open {path}: {reason}")]
     File {
-        /// Which.
+        /// The file.
         path: String,
-        /// The operating system's words.
+        /// The system error.
         reason: String,
     },
-    /// A file does not hold what it should; the text is Go's where it has one.
+    /// A file has invalid contents. The message is Go's if there is one.
     #[error("{reason} ({path})")]
     Content {
-        /// Which.
+        /// The file.
         path: String,
         /// What is wrong.
         reason: String,
@@ -90,13 +90,13 @@ pub enum TlsError {
     /// rustls refuses the combination.
     #[error("{0}")]
     Rustls(#[from] rustls::Error),
-    /// The CA file makes no verifier.
+    /// A verifier can't be built from the CA file.
     #[error("{0}")]
     Verifier(String),
     /// `--self-signed-cert-validity=0`.
     #[error("selfSignedCertValidity is invalid,it should be greater than 0")]
     NoValidity,
-    /// A certificate of the member's own can't be made.
+    /// Generating a self-signed certificate failed.
     #[error("cannot generate a self-signed certificate: {0}")]
     Generate(String),
     /// No CA was named and the system has none.
@@ -106,18 +106,18 @@ pub enum TlsError {
     NoRoots(String),
 }
 
-/// What the flags say about one side's TLS; empty when neither certificate nor key is named.
+/// The TLS flags for the client or peer side. Empty if neither certificate nor key is set.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TlsInfo {
     /// `--cert-file`, `--peer-cert-file`.
     pub cert_file: Option<PathBuf>,
     /// `--key-file`, `--peer-key-file`.
     pub key_file: Option<PathBuf>,
-    /// `--client-cert-file`: shown instead of the above when this member is the client.
+    /// `--client-cert-file`: presented instead of the above when this member is the client.
     pub client_cert_file: Option<PathBuf>,
     /// `--client-key-file`.
     pub client_key_file: Option<PathBuf>,
-    /// `--trusted-ca-file`; that it is given is enough to require certificates.
+    /// `--trusted-ca-file`. Setting it makes client certificates mandatory.
     pub trusted_ca_file: Option<PathBuf>,
     /// `--client-cert-auth`.
     pub client_cert_auth: bool,
@@ -129,8 +129,8 @@ pub struct TlsInfo {
     pub allowed_hostnames: Vec<String>,
     /// `--experimental-peer-skip-client-san-verification`.
     pub skip_client_san_verify: bool,
-    /// The certificate is one that the member has made itself: as a client it then takes
-    /// any certificate, since those of its peers are of the same kind.
+    /// Whether the certificate is self-signed. The member then accepts any certificate when
+    /// dialling, since its peers' are self-signed too.
     pub self_signed: bool,
     /// `--cipher-suites`; empty leaves the choice to rustls.
     pub cipher_suites: Vec<String>,
@@ -169,8 +169,8 @@ impl TlsInfo {
         self.cert_file.is_none() && self.key_file.is_none()
     }
 
-    /// The settings of a listener. Reads every file once, so that what is wrong
-    /// with them is said at the start.
+    /// A listener's TLS configuration. Reads every file once, so that errors are reported at
+    /// startup.
     ///
     /// # Errors
     /// See [`TlsError`].
@@ -193,7 +193,7 @@ impl TlsInfo {
         Ok(Arc::new(config))
     }
 
-    /// The settings of this member as the client of a peer.
+    /// The TLS configuration for dialling peers.
     ///
     /// # Errors
     /// See [`TlsError`].
@@ -231,8 +231,8 @@ impl TlsInfo {
         ))
     }
 
-    /// What is checked of a client's certificate beyond its chain. `san` asks for
-    /// the check of the client's address, which etcd does on peer and metrics ports.
+    /// The extra checks for client certificates. `san` enables the check of the client's address,
+    /// which etcd does on peer and metrics ports.
     #[must_use]
     pub fn peer_check(&self, san: bool) -> PeerCheck {
         PeerCheck {

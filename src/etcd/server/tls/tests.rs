@@ -1,4 +1,4 @@
-//! TLS settings against certificates made for the test.
+//! Tests of the TLS settings, with generated certificates.
 
 use std::{fs, path::Path};
 

@@ -1,5 +1,5 @@
-//! Keys on the curves of NIST. P-256 and P-384 are ring's; P-521, which ring has not, is
-//! RustCrypto's.
+//! ECDSA keys on the NIST curves. P-256 and P-384 use ring; P-521, which ring lacks, uses
+//! RustCrypto.
 
 use p521::ecdsa::{
     Signature, SigningKey, VerifyingKey,
@@ -18,7 +18,7 @@ use x509_parser::{
 
 use super::keys::{NOT_SIGNED, VERIFY_ONLY, given, halves, public_key, section};
 
-/// golang-jwt's words.
+/// golang-jwt's error message.
 const NOT_PRIVATE: &str = "key is not a valid ECDSA private key";
 const NOT_PUBLIC: &str = "key is not a valid ECDSA public key";
 const OTHER_CURVE: &str = "key is invalid";
@@ -46,9 +46,8 @@ enum Private {
     P521(Box<SigningKey>),
 }
 
-/// A key and the curve that its signing method asks for, which may be another: the
-/// reference starts with such a key and can do nothing with it (golang-jwt 4.4.2,
-/// `ecdsa.go`).
+/// A key and the curve that the signing method requires. They may differ: etcd starts with such a
+/// key but can't use it (golang-jwt 4.4.2, `ecdsa.go`).
 pub(super) struct Key {
     wanted: Curve,
     curve: Curve,
@@ -118,7 +117,7 @@ impl Private {
     }
 }
 
-/// A private key, of SEC 1 or of PKCS#8, with its curve: the one that can read it.
+/// Parses a SEC 1 or PKCS#8 private key, trying each curve in turn.
 fn read_private(pem: &[u8]) -> Result<(Curve, Private), String> {
     let kinds = [SectionKind::EcPrivateKey, SectionKind::PrivateKey];
     let (kind, der) = section(pem, &kinds)?;
@@ -171,7 +170,7 @@ fn read_public(pem: &[u8]) -> Result<(Curve, Vec<u8>), String> {
     public_key(pem, read)?.ok_or_else(|| NOT_PUBLIC.to_owned())
 }
 
-/// Wraps a key of SEC 1, which is what `openssl ecparam -genkey` writes.
+/// Wraps a SEC 1 key, as written by `openssl ecparam -genkey`, in PKCS#8.
 fn to_pkcs8(sec1: &[u8], algorithm: &[u8]) -> Vec<u8> {
     let version = [0x02, 0x01, 0x00];
     let body = [&version[..], algorithm, &tagged(0x04, sec1)].concat();

@@ -1,7 +1,7 @@
 //! JSON web tokens (`server/auth/jwt.go`, `server/auth/options.go`).
 //!
-//! Signing and checking is that of libraries; what is written here is the envelope of
-//! RFC 7519 as golang-jwt 4.4 writes and reads it.
+//! Libraries do the cryptography. This module implements the RFC 7519 envelope, compatible with
+//! golang-jwt 4.4.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -18,7 +18,7 @@ const DEFAULT_TTL: Duration = Duration::from_secs(300);
 const BAD_METHOD: &str = "auth: invalid auth signature method";
 const KNOWN: [&str; 4] = ["sign-method", "pub-key", "priv-key", "ttl"];
 
-/// Signs and checks tokens.
+/// Signs and verifies tokens.
 pub struct Jwt {
     method: String,
     key: Key,
@@ -29,7 +29,7 @@ impl Jwt {
     /// Reads the options after `jwt,` and the files they name.
     ///
     /// # Errors
-    /// The reference's sentence.
+    /// Invalid options or keys, with etcd's message.
     pub fn new(options: &BTreeMap<&str, &str>) -> Result<Self, String> {
         let (method, family, ttl, files) = read(options).map_err(|error| {
             crate::error!("auth/jwt.go:134", "problem loading JWT options", "error" => error);
@@ -50,7 +50,7 @@ impl Jwt {
         })
     }
 
-    /// Whom a token stands for; nobody if it is not ours, or past its time.
+    /// The token's user; `None` if the token is invalid or expired.
     ///
     /// `now` is in seconds since 1970.
     pub fn user(&self, token: &str, now: u64) -> Option<AuthInfo> {
@@ -77,7 +77,7 @@ impl Jwt {
         let signed = &token[..header.len() + 1 + claims.len()];
         let header = parsed(header).ok_or("the header is not base64-encoded JSON")?;
         let claims = parsed(claims).ok_or("the claims are not base64-encoded JSON")?;
-        // Whoever makes the token must not choose how it is checked.
+        // Never let the token choose the verification algorithm.
         if header.get("alg").and_then(Value::as_str) != Some(&self.method) {
             return Err("invalid signing method");
         }
@@ -135,8 +135,8 @@ fn read<'a>(options: &BTreeMap<&str, &'a str>) -> Result<Read<'a>, String> {
     Ok((method, family, ttl, files))
 }
 
-/// The claims about time, as `MapClaims.Valid` reads them: one that is absent or 0 says
-/// nothing, one that is no number is not met.
+/// Validates the time claims like `MapClaims.Valid`: absent or zero claims are ignored, and
+/// non-numeric ones fail.
 fn check_times(claims: &Map<String, Value>, now: f64) -> Result<(), &'static str> {
     let met = |name: &str, holds: fn(f64, f64) -> bool| match claims.get(name) {
         None => true,

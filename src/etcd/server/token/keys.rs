@@ -1,4 +1,4 @@
-//! Keys of JSON web tokens, as PEM files hold them (`server/auth/options.go`).
+//! Loads JWT signing keys from PEM files (`server/auth/options.go`).
 
 use ring::{
     hmac,
@@ -18,7 +18,7 @@ const MISMATCH: &str = "auth: public and private keys don't match";
 pub(super) const VERIFY_ONLY: &str = "auth: token signing attempted with verify-only key";
 pub(super) const NOT_SIGNED: &str = "auth: the token could not be signed";
 
-/// What a signing method signs with.
+/// A signing method's algorithm family.
 pub(super) enum Family {
     Hmac(hmac::Algorithm),
     Rsa(
@@ -26,12 +26,12 @@ pub(super) enum Family {
         &'static signature::RsaParameters,
     ),
     Ecdsa(Curve),
-    /// The reference refuses these; the text is its.
+    /// A method that etcd rejects, with its message.
     Unsupported(&'static str),
 }
 
 impl Family {
-    /// By the name that `sign-method=` has; `None` for one that there is not.
+    /// Looks up a `sign-method=` value; `None` if it is unknown.
     pub(super) fn of(name: &str) -> Option<Self> {
         use signature as s;
         Some(match name {
@@ -54,7 +54,7 @@ impl Family {
     }
 }
 
-/// A key with what it signs; without the private half it only checks.
+/// A key and its algorithm. Without the private half it can only verify.
 pub(super) enum Key {
     Hmac(hmac::Key),
     Rsa {
@@ -124,7 +124,7 @@ pub(super) fn given(pem: &[u8]) -> Option<&[u8]> {
     (!pem.is_empty()).then_some(pem)
 }
 
-/// The public half to check with: both must be the same if both are given.
+/// The public key for verification. If both keys are given, they must match.
 pub(super) fn halves<T: PartialEq>(of_private: Option<T>, public: Option<T>) -> Result<T, String> {
     match (of_private, public) {
         (Some(one), Some(other)) if one != other => Err(MISMATCH.into()),

@@ -1,5 +1,4 @@
-//! Tokens that stand for a user between two requests (`server/auth/store.go`,
-//! `--auth-token`).
+//! Authentication tokens (`server/auth/store.go`, `--auth-token`).
 
 mod ecdsa;
 mod jwt;
@@ -11,16 +10,16 @@ use std::{collections::BTreeMap, time::Duration};
 pub use jwt::Jwt;
 pub use simple::Simple;
 
-/// Options that are given wrongly, in the reference's words.
+/// etcd's message for invalid options.
 const BAD_OPTIONS: &str = "auth: invalid auth options";
 
-/// Makes tokens and knows whom they stand for.
+/// Issues tokens and resolves them to users.
 pub enum Tokens {
-    /// Words that every member remembers; they end with the member.
+    /// Random strings that each member keeps in memory.
     Simple(Simple),
-    /// Signed claims; nothing is remembered.
+    /// Stateless signed claims.
     Jwt(Box<Jwt>),
-    /// `--auth-token=""`: nobody gets a token, users come with certificates.
+    /// `--auth-token=""`: no tokens are issued, and users authenticate by certificate.
     Disabled,
 }
 
@@ -28,7 +27,7 @@ impl Tokens {
     /// Reads `--auth-token` and the key files that it names.
     ///
     /// # Errors
-    /// The reference's sentence about options that can't be.
+    /// The options are invalid. The message is etcd's.
     pub fn new(options: &str, simple_ttl: Duration) -> Result<Self, String> {
         let (kind, options) = parts(options)?;
         match kind {

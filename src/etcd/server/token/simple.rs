@@ -1,13 +1,13 @@
-//! Simple tokens (`server/auth/simple_token.go`): sixteen random letters, a dot, and
-//! the index of the log entry before the one that made it. The entry makes it known
-//! to every member; each forgets it by its own clock.
+//! Simple tokens (`server/auth/simple_token.go`): sixteen random letters, a dot, and the index of
+//! the log entry before the one that created it. The entry replicates the token to all members, and
+//! each expires it by its own clock.
 
 use std::{collections::HashMap, time::Duration};
 
 use mvcc::{Millis, TokenChange};
 use parking_lot::Mutex;
 
-/// The alphabet of the reference, which lacks a capital.
+/// The alphabet of etcd's tokens.
 const LETTERS: &[u8] = b"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 const LENGTH: usize = 16;
 const DEFAULT_TTL: Duration = Duration::from_secs(300);
@@ -24,7 +24,7 @@ pub struct Simple {
 }
 
 impl Simple {
-    /// Tokens that live for so long after they were used last; zero is etcd's 5 minutes.
+    /// Tokens expire `ttl` after their last use. Zero means etcd's default of 5 minutes.
     pub fn new(ttl: Duration) -> Self {
         let ttl = if ttl.is_zero() { DEFAULT_TTL } else { ttl };
         Self {
@@ -36,7 +36,7 @@ impl Simple {
     /// The random part of a new token.
     ///
     /// # Errors
-    /// The machine has no randomness to give.
+    /// The system's random number generator failed.
     pub fn random() -> Result<String, String> {
         let mut letters = String::with_capacity(LENGTH);
         while letters.len() < LENGTH {
@@ -53,14 +53,14 @@ impl Simple {
         Ok(letters)
     }
 
-    /// The log index that a token waits for: it can't be known before that is applied.
+    /// The log index that must be applied before the token can be looked up.
     pub fn index_of(token: &str) -> Option<u64> {
         let (_, index) = token.split_once('.')?;
         let digits = !index.is_empty() && index.bytes().all(|byte| byte.is_ascii_digit());
         digits.then(|| index.parse().ok()).flatten()
     }
 
-    /// Whom a token stands for; it lives on from now.
+    /// Returns the token's user and restarts its TTL.
     pub fn user(&self, token: &str, now: Millis) -> Option<String> {
         let mut known = self.known.lock();
         let found = known.get_mut(token).filter(|found| now <= found.until)?;
@@ -68,12 +68,12 @@ impl Simple {
         Some(found.user.clone())
     }
 
-    /// Carries out what an applied entry means for tokens.
+    /// Updates the tokens after an entry is applied.
     pub fn change(&self, change: TokenChange, now: Millis) {
         let mut known = self.known.lock();
         match change {
             TokenChange::Assign { user, token } => {
-                // Those past their time go when others come, which bounds them.
+                // Drop expired tokens on each insert, to bound the map.
                 known.retain(|_, other| now <= other.until);
                 let until = now + self.ttl;
                 known.insert(token, Known { user, until });

@@ -1,4 +1,4 @@
-//! Single requests to the peer port of another member.
+//! One-off HTTP requests to another member's peer port.
 
 use std::time::Duration;
 
@@ -17,21 +17,21 @@ use super::{
 };
 use crate::server::{EtcdError, PeerClient, PeerMembers, PeerVersions};
 
-/// The most that an answer may hold, in bytes: a lease may have many keys.
+/// Maximum response size in bytes. A lease may have many keys.
 const ANSWER_LIMIT: usize = 256 * 1024 * 1024;
 
-/// What travels to `/leases/internal` (`server/lease/leasepb`).
+/// The request body for `/leases/internal` (`server/lease/leasepb`).
 #[derive(Clone, PartialEq, Message)]
 pub struct LeaseInternalRequest {
-    /// The question as a client asked it.
+    /// The client's original request.
     #[prost(message, optional, tag = "1")]
     pub lease_time_to_live_request: Option<LeaseTimeToLiveRequest>,
 }
 
-/// What comes back.
+/// The response from `/leases/internal`.
 #[derive(Clone, PartialEq, Message)]
 pub struct LeaseInternalResponse {
-    /// The answer as the client will get it, but for its header.
+    /// The response for the client, apart from its header.
     #[prost(message, optional, tag = "1")]
     pub lease_time_to_live_response: Option<LeaseTimeToLiveResponse>,
 }
@@ -117,7 +117,7 @@ fn unexpected(url: &str, path: &str, reply: &Reply) -> EtcdError {
     ))
 }
 
-/// The lease answers share their errors.
+/// Error handling shared by the lease requests.
 fn lease_reply(url: &str, path: &str, reply: Reply) -> Result<Bytes, EtcdError> {
     match reply.status {
         StatusCode::OK => Ok(reply.body),
@@ -238,7 +238,7 @@ impl PeerClient for Requests {
                 StatusCode::OK => Ok(reply.body.to_vec()),
                 StatusCode::REQUEST_TIMEOUT => Err(EtcdError::Timeout),
                 StatusCode::NOT_FOUND => Err(EtcdError::MemberNotFound),
-                // Both reasons come with the same status and differ in their words.
+                // Both errors have the same status and differ only in their text.
                 StatusCode::PRECONDITION_FAILED if text.contains("in sync with leader") => {
                     Err(EtcdError::LearnerNotReady)
                 }

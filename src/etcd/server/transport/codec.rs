@@ -3,10 +3,9 @@
 //!
 //! *message*: length (8 bytes), then a `raftpb.Message`.
 //!
-//! *msgAppV2*: a type byte; 0 is a heartbeat of the link, 2 a whole message as
-//! above, 1 entries that follow the last ones: their number, each with its
-//! length, then the commit index. Both sides remember term and index of what
-//! went before.
+//! *msgAppV2*: starts with a type byte. 0 is a link heartbeat, and 2 is a full message as above. 1
+//! continues the previous append: the entry count, the length-prefixed entries, and the commit
+//! index. Both sides track the last term and index.
 
 use std::io;
 
@@ -15,23 +14,23 @@ use prost::Message as _;
 use tokio::io::{AsyncRead, AsyncReadExt};
 use wire::raftpb::{Entry, Message, MessageType};
 
-/// The most that one message of a stream may hold, in bytes.
+/// Maximum size of a stream message in bytes.
 pub const MESSAGE_LIMIT: u64 = 512 * 1024 * 1024;
-/// The most that the message before a snapshot may claim, in bytes. The message
-/// carries the v2 store, which is small; it is read piece by piece.
+/// Maximum declared size in bytes of the message that precedes a snapshot. It only carries the
+/// small v2 store, and is read incrementally.
 pub const SNAPSHOT_MESSAGE_LIMIT: u64 = 1024 * 1024 * 1024 * 1024;
 
 const LINK_HEARTBEAT: u8 = 0;
 const APP_ENTRIES: u8 = 1;
 const APP: u8 = 2;
 
-/// A message that only says that the link is alive.
+/// Whether a message is a link heartbeat.
 #[must_use]
 pub fn is_link_heartbeat(message: &Message) -> bool {
     message.r#type() == MessageType::MsgHeartbeat && message.from == 0 && message.to == 0
 }
 
-/// The message that only says that the link is alive.
+/// The heartbeat that keeps a stream alive.
 #[must_use]
 pub fn link_heartbeat() -> Message {
     let mut message = Message::default();
@@ -88,7 +87,7 @@ pub struct Encoder {
 }
 
 impl Encoder {
-    /// At the start of a stream.
+    /// Creates an encoder for a new stream.
     #[must_use]
     pub fn new(kind: Kind) -> Self {
         Self {
@@ -145,7 +144,7 @@ fn broken(text: impl Into<String>) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, text.into())
 }
 
-/// Reads exactly so many bytes; memory grows only as they arrive.
+/// Reads exactly `length` bytes; memory grows only as they arrive.
 async fn read_bytes(reader: &mut (impl AsyncRead + Unpin), length: u64) -> io::Result<Bytes> {
     const FIRST: u64 = 1024 * 1024;
     let mut bytes = Vec::with_capacity(usize::try_from(length.min(FIRST)).unwrap_or_default());
@@ -162,7 +161,7 @@ async fn read_bytes(reader: &mut (impl AsyncRead + Unpin), length: u64) -> io::R
 /// Reads a length and a message no longer than `limit` bytes.
 ///
 /// # Errors
-/// The connection's, or that the message is too long or none.
+/// The read failed, or the message is too long or malformed.
 pub async fn read_message(
     reader: &mut (impl AsyncRead + Unpin),
     limit: u64,
@@ -175,7 +174,7 @@ pub async fn read_message(
 }
 
 impl Decoder {
-    /// At the start of a stream from `remote` to `local`.
+    /// Creates a decoder for a new stream from `remote` to `local`.
     #[must_use]
     pub fn new(kind: Kind, local: u64, remote: u64) -> Self {
         Self {
@@ -187,10 +186,10 @@ impl Decoder {
         }
     }
 
-    /// The next message; link heartbeats come out too.
+    /// Reads the next message, which may be a link heartbeat.
     ///
     /// # Errors
-    /// `UnexpectedEof` at the stream's end, else what broke it.
+    /// `UnexpectedEof` at the end of the stream, or a read or decode error.
     pub async fn decode(&mut self, reader: &mut (impl AsyncRead + Unpin)) -> io::Result<Message> {
         if self.kind == Kind::Message {
             return read_message(reader, MESSAGE_LIMIT).await;

@@ -1,5 +1,4 @@
-//! The HTTP client for peers: HTTP/1.1 over TCP, a socket or TLS, as Google's
-//! members speak it among themselves.
+//! The HTTP/1.1 client for requests to peers, with or without TLS.
 
 use std::{
     io,
@@ -172,7 +171,7 @@ impl AsyncWrite for PeerStream {
     }
 }
 
-/// The innermost reason of an error, which is the one that says something.
+/// An error's innermost cause, which is the informative one.
 #[must_use]
 pub fn root_cause(error: &(dyn std::error::Error + 'static)) -> String {
     let mut current = error;

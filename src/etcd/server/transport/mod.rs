@@ -41,13 +41,13 @@ pub use client::{LeaseInternalRequest, LeaseInternalResponse};
 use connect::HttpClient;
 use peer::Peer;
 
-/// Answered to and understood from members that can't work together.
+/// The response body that signals incompatible versions.
 const INCOMPATIBLE_VERSION: &str = "incompatible version";
-/// Answered to and understood from members of other clusters.
+/// The response body that signals a different cluster.
 const CLUSTER_ID_MISMATCH: &str = "cluster ID mismatch";
-/// What a member is told that has been removed.
+/// The response to a removed member.
 const REMOVED: &str = "the member has been permanently removed from the cluster";
-/// The most that is read of an answer that should be a sentence, in bytes.
+/// Maximum number of bytes to read from an error response.
 const SMALL_BODY: usize = 64 * 1024;
 
 /// How to reach peers.
@@ -55,9 +55,9 @@ const SMALL_BODY: usize = 64 * 1024;
 pub struct Settings {
     /// For peers with `https`; `None` if no peer has it.
     pub tls: Option<Arc<rustls::ClientConfig>>,
-    /// This member's peer URLs, told to everyone it talks to.
+    /// This member's peer URLs, sent with every request.
     pub peer_urls: Vec<String>,
-    /// How long a connection may take (etcd: a second and an election timeout).
+    /// The connect timeout (in etcd, one second plus the election timeout).
     pub dial_timeout: Duration,
     /// `--raft-read-timeout`.
     pub read_timeout: Duration,
@@ -65,8 +65,8 @@ pub struct Settings {
     pub write_timeout: Duration,
 }
 
-/// Everything about peers: the clients, and, once the member knows who it is,
-/// the raft transport. Clones are the same network.
+/// The peer clients and, once the member has an identity, the raft transport. Clones share the same
+/// state.
 #[derive(Clone)]
 pub struct PeerNetwork {
     settings: Settings,
@@ -152,7 +152,7 @@ struct Shared {
 }
 
 impl Shared {
-    /// A request with the headers by which members know each other.
+    /// Builds a request with the headers that identify this member.
     fn request(
         &self,
         method: Method,
@@ -183,7 +183,7 @@ fn hex_header(id: u64) -> HeaderValue {
     HeaderValue::from_str(&format!("{id:x}")).unwrap_or_else(|_| HeaderValue::from_static("0"))
 }
 
-/// Reads an answer that should be a sentence; what can't be read is left out.
+/// Reads a short text response, ignoring errors.
 async fn small_body(body: Incoming) -> String {
     match Limited::new(body, SMALL_BODY).collect().await {
         Ok(body) => String::from_utf8_lossy(&body.to_bytes()).into_owned(),
@@ -259,7 +259,7 @@ impl RaftTransport {
 impl Transport for RaftTransport {
     fn send(&self, messages: Vec<Message>) {
         for message in messages {
-            // The member drops a message by addressing it to nobody.
+            // A message addressed to 0 was dropped on purpose.
             if message.to == 0 {
                 continue;
             }

@@ -16,10 +16,10 @@ use super::{
 };
 use crate::server::{FollowerStats, SnapshotSource};
 
-/// Messages from a peer that may wait for the member.
+/// Capacity of the queue of messages received from a peer.
 const RECEIVE_BUFFER: usize = 4096;
 
-/// A member of the cluster, or (a *remote*) one that only gets posts until it is.
+/// A cluster member, or a *remote*, which only has a pipeline until it joins.
 pub(super) struct Peer {
     target: Target,
     streams: Option<Streams>,
@@ -56,7 +56,7 @@ impl Peer {
             ),
         });
         let messages = deliver(shared, cancel);
-        // A proposal may wait for a leader and must not hold up what makes one.
+        // Proposals may block until there is a leader, so they must not delay election messages.
         let proposals = deliver(shared, cancel);
         for kind in [Kind::MsgAppV2, Kind::Message] {
             let reader = PeerReader {
@@ -77,7 +77,7 @@ impl Peer {
         peer
     }
 
-    /// Someone who may need a catch-up before it is in the configuration.
+    /// Creates a remote: a member that may need to catch up before it is in the configuration.
     pub(super) fn remote(shared: &Arc<Shared>, id: u64, urls: Vec<String>) -> Self {
         let target = Target {
             shared: Arc::clone(shared),
@@ -94,7 +94,7 @@ impl Peer {
         }
     }
 
-    /// Sends a message by the best way that is open now; drops it if that way is full.
+    /// Sends a message on the best available channel, or drops it if that is full.
     pub(super) fn send(&self, message: Message) {
         let (name, sent) = match &self.streams {
             Some(streams)
@@ -125,7 +125,7 @@ impl Peer {
         super::sent_failures(target.id).inc();
     }
 
-    /// How sending appends went so far.
+    /// Append statistics for this peer.
     pub(super) fn append_stats(&self) -> FollowerStats {
         self.target.status.appends.lock().clone()
     }

@@ -1,5 +1,4 @@
-//! Asks a peer now and then whether it is there, only to tell the operator
-//! (`rafthttp/probing_status.go`).
+//! Probes peers periodically, for diagnostics only (`rafthttp/probing_status.go`).
 
 use std::time::{Duration, Instant};
 
@@ -11,9 +10,9 @@ use tokio_util::sync::CancellationToken;
 use super::{connect::root_cause, pipeline::Target};
 use crate::metrics;
 
-/// Between two questions.
+/// Interval between probes.
 const INTERVAL: Duration = Duration::from_secs(4);
-/// Between two lines about a peer that does not answer.
+/// Interval between warnings about an unreachable peer.
 const UNHEALTHY: Duration = Duration::from_secs(5);
 
 pub(super) async fn run(target: Target, cancel: CancellationToken) {
@@ -38,7 +37,7 @@ async fn probe(target: Target) {
         match ask(&target).await {
             Ok(()) => {
                 let took = started.elapsed();
-                // The weights of TCP, as the reference's prober has them.
+                // TCP's smoothing weights, as in etcd's prober.
                 smoothed = if smoothed.is_zero() {
                     took
                 } else {

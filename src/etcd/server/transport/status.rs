@@ -1,4 +1,4 @@
-//! What is known of a peer: whether it answers, and where.
+//! A peer's reachability and URLs.
 
 use std::{sync::Arc, time::Instant};
 
@@ -15,7 +15,7 @@ pub(super) struct PeerStatus {
     since: Mutex<Option<Instant>>,
     active: Cell,
     disconnected: Cell,
-    /// How sending appends went.
+    /// Append statistics.
     pub(super) appends: Mutex<FollowerStats>,
 }
 
@@ -103,7 +103,7 @@ impl UrlPicker {
         urls.0.get(urls.1).cloned().unwrap_or_default()
     }
 
-    /// The next pick is another URL, if this one is still the picked one.
+    /// Moves on to the next URL, if `url` is still the current one.
     pub(super) fn unreachable(&self, url: &str) {
         let mut urls = self.urls.lock();
         if urls.0.get(urls.1).is_some_and(|picked| picked == url) {

@@ -1,6 +1,6 @@
-//! Long-lived streams between two members (`rafthttp/stream.go`). Each member
-//! dials the other twice, once a codec, and the *answer* carries the messages:
-//! who wants to receive, dials.
+//! Long-lived streams between two members (`rafthttp/stream.go`). Each member dials the other
+//! twice, once per codec. Messages flow in the *response* body, so the receiver is the one that
+//! dials.
 
 use std::{
     convert::Infallible,
@@ -31,7 +31,7 @@ use super::{
 };
 use crate::metrics::{self, Cell};
 
-/// Messages that may wait for a stream.
+/// Capacity of a stream's message queue.
 const STREAM_BUFFER: usize = 4096;
 /// Bytes after which a batch is handed to the connection.
 const BATCH_BYTES: usize = 256 * 1024;
@@ -260,7 +260,7 @@ impl WriterTask {
             "lost TCP streaming connection with remote peer",
             true,
         );
-        // What waited for this connection would arrive too late on the next one.
+        // Discard the queued messages; they would be stale on the next connection.
         while messages.try_recv().is_ok() {}
         self.shared.inbox.report_unreachable(self.id);
     }
@@ -403,7 +403,7 @@ impl PeerReader {
         let chunks = stream::unfold(Some(body), |body| async {
             let mut body = body?;
             loop {
-                // The peer sends a heartbeat of the link three times in this period.
+                // The peer sends three link heartbeats per timeout.
                 return match time::timeout(timeout, body.frame()).await {
                     Err(_) => Some((
                         Err(io::Error::new(io::ErrorKind::TimedOut, "i/o timeout")),

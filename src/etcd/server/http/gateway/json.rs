@@ -1,5 +1,5 @@
-//! Protobuf's JSON for the messages of the v3 API: 64-bit numbers as strings,
-//! bytes in base64, names as in the `.proto` text, nothing that is zero.
+//! The protobuf JSON mapping for the v3 API: 64-bit integers as strings, bytes as base64, field
+//! names as in the `.proto` files, and zero values omitted.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +15,7 @@ use serde_json::Value;
 use super::text::{self, Kind, Node};
 use crate::schema::{Field, Schema, Shape};
 
-/// Messages within messages: a txn may hold txns.
+/// Maximum message nesting; transactions are recursive.
 const MAX_DEPTH: u32 = 100;
 /// Takes base64 with and without padding.
 const LENIENT: GeneralPurpose = GeneralPurpose::new(
@@ -23,11 +23,10 @@ const LENIENT: GeneralPurpose = GeneralPurpose::new(
     GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
 );
 
-/// Turns JSON into the bytes of a message. Unknown names, and names of enums that are
-/// not known, are passed over, as the reference does.
+/// Converts JSON to an encoded message. Unknown fields and enum values are ignored, as in etcd.
 ///
 /// # Errors
-/// What is no JSON or does not fit, in the words of Go's libraries.
+/// The JSON is invalid or doesn't match the message type. The text is Go's.
 pub(super) fn to_bytes(schema: &Schema, type_name: &str, text: &str) -> Result<Vec<u8>, String> {
     let mut out = Vec::new();
     let writer = Writer { schema, text };
@@ -147,7 +146,7 @@ impl Writer<'_> {
             }
             Type::Enum => {
                 let number = match &value.kind {
-                    // A name that is not known stands for nothing.
+                    // Unknown enum values are ignored.
                     Kind::String(_, name) => {
                         Some(self.schema.enum_number(&field.type_name, name).unwrap_or(0))
                     }
@@ -185,12 +184,12 @@ impl Writer<'_> {
     }
 }
 
-/// A whole number: digits, perhaps with an exponent, perhaps within quotes.
+/// Parses an integer, which may be quoted and have an exponent.
 fn integer(value: &Node<'_>) -> Option<i128> {
     let text = match &value.kind {
         Kind::Number(raw) => raw,
         Kind::String(_, text) => match text::read(text).ok()?.kind {
-            // Nothing may stand around it.
+            // No surrounding characters are allowed.
             Kind::Number(raw) if raw == text => text.as_str(),
             _ => return None,
         },
@@ -220,7 +219,7 @@ fn length_delimited(number: u32, bytes: &[u8], out: &mut Vec<u8>) {
 /// JSON that keeps its fields in the order of the `.proto` text.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Json {
-    /// Anything without parts.
+    /// A scalar.
     Plain(Value),
     /// A repeated field.
     List(Vec<Json>),
@@ -229,7 +228,7 @@ pub(super) enum Json {
 }
 
 impl Json {
-    /// Writes it; `comma` stands between parts.
+    /// Serialises the value with `comma` as the separator.
     pub(super) fn text(&self, comma: &str) -> String {
         match self {
             Self::Plain(value) => value.to_string(),
@@ -253,7 +252,7 @@ impl Json {
 /// Turns the bytes of a message into JSON.
 ///
 /// # Errors
-/// Where the bytes break; those of this server never do.
+/// The message is malformed, which can't happen for this server's own responses.
 pub(super) fn from_bytes(
     schema: &Schema,
     type_name: &str,
@@ -268,7 +267,7 @@ fn decode(schema: &Schema, type_name: &str, bytes: &mut Bytes, depth: u32) -> Re
     if depth == 0 {
         return Err("proto: exceeded maximum recursion depth".into());
     }
-    // One place for each field of the text.
+    // One slot per declared field.
     let mut found: Vec<Option<Json>> = shape.fields.iter().map(|_| None).collect();
     while bytes.has_remaining() {
         let (number, wire_type) = decode_key(bytes).map_err(|error| error.to_string())?;
@@ -326,7 +325,7 @@ fn varint_value(schema: &Schema, field: &Field, number: u64) -> Value {
         Type::Uint64 => Value::String(number.to_string()),
         Type::Uint32 => Value::from(number),
         Type::Enum => {
-            // Enums are 32 bits wide; what is wider was not written by anyone.
+            // Enum values always fit in 32 bits.
             let number = i32::try_from(number.cast_signed()).unwrap_or_default();
             schema
                 .enum_name(&field.type_name, number)

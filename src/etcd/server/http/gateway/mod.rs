@@ -1,4 +1,4 @@
-//! JSON over HTTP for gRPC, under `/v3/`, as grpc-gateway does it for etcd.
+//! The JSON gateway to the gRPC API under `/v3/`, compatible with etcd's grpc-gateway.
 
 mod json;
 mod text;
@@ -17,8 +17,7 @@ use super::{answer, client::call_grpc, serve::Remote};
 use crate::schema::{Method, Schema};
 use json::Json;
 
-/// The most that a request may hold, in bytes; base64 makes it longer than what
-/// gRPC then holds against its own limit.
+/// Maximum request size in bytes. It exceeds gRPC's own limit to allow for base64.
 const REQUEST_LIMIT: usize = 16 * 1024 * 1024;
 
 /// HTTP paths and the gRPC methods behind them (`api/etcdserverpb/rpc.proto`).
@@ -118,14 +117,14 @@ impl Failed {
         })
     }
 
-    /// The last line of a stream that ends badly.
+    /// The final line of a failed stream.
     fn chunk(&self) -> String {
         let message = Value::from(self.message.as_str());
         let code = self.code as i32;
         format!("{{\"error\":{{\"code\":{code},\"message\":{message}}}}}")
     }
 
-    /// The answer to a request for a stream that never began.
+    /// The response for a stream that failed to start.
     fn stream_response(&self) -> Response {
         let mut response = answer::ok("application/json", self.chunk() + "\n");
         *response.status_mut() = http_status(self.code);
@@ -164,7 +163,7 @@ fn http_status(code: Code) -> StatusCode {
 }
 
 impl Gateway {
-    /// Answers one request whose path begins with `/v3/` or, as of old, `/v3beta/`.
+    /// Handles a request under `/v3/` or the legacy `/v3beta/`.
     pub async fn handle(&self, request: Request) -> Response {
         let path = request.uri().path().replacen("/v3beta/", "/v3/", 1);
         let Some((_, name)) = ROUTES.iter().find(|(known, _)| *known == path) else {
@@ -215,7 +214,7 @@ impl Gateway {
         let body = String::from_utf8_lossy(&body);
         let messages = messages(&body, method.streams_in).map_err(Failed::invalid)?;
         if messages.is_empty() {
-            // The reference has nothing to say to a stream that says nothing.
+            // etcd sends an empty response to an empty request stream.
             let mut response = answer::status(StatusCode::OK);
             if secure {
                 response.headers_mut().extend(go_server_headers());
@@ -265,9 +264,9 @@ impl Gateway {
                 .next()
                 .await?
                 .unwrap_or_else(|| Json::Object(Vec::new()));
-            // The status comes behind it, and the call is counted by its status.
+            // Read on to the trailing status, which the metrics need.
             answers.next().await?;
-            // Go's protobuf writes a blank after each comma of a single answer.
+            // Go's protobuf writes a space after each comma in a unary response.
             answer::ok("application/json", message.text(", "))
         };
         response.headers_mut().extend(match secure {
@@ -304,7 +303,7 @@ fn go_server_headers() -> HeaderMap {
     ];
     let mut all = content_type_of_grpc();
     for (name, value) in headers {
-        // The names above are names of headers.
+        // The names above are all valid header names.
         if let Ok(name) = HeaderName::try_from(format!("grpc-metadata-{name}")) {
             all.append(name, HeaderValue::from_static(value));
         }
@@ -312,8 +311,8 @@ fn go_server_headers() -> HeaderMap {
     all
 }
 
-/// What of the headers reaches the services: the token, and whatever is marked for them.
-/// A client's certificate does not: it vouches for the connection to the gateway.
+/// The headers that are forwarded as gRPC metadata: the token, and those with the metadata prefix.
+/// The client certificate isn't forwarded; it only authenticates the connection to the gateway.
 fn metadata(headers: &HeaderMap) -> HeaderMap {
     let named = |name: &HeaderName| match name.as_str() {
         "authorization" => Some(name.clone()),
@@ -325,7 +324,7 @@ fn metadata(headers: &HeaderMap) -> HeaderMap {
         .collect()
 }
 
-/// The JSON messages of a body: one, or as many as there are.
+/// Splits a body into JSON messages: all of them if `many`, otherwise the first.
 fn messages(body: &str, many: bool) -> Result<Vec<&str>, String> {
     let mut found = Vec::new();
     let mut rest = body;
@@ -351,7 +350,7 @@ struct Answers {
 }
 
 impl Answers {
-    /// The next message; `None` at the end of a stream that ended well.
+    /// The next message; `None` if the stream ended successfully.
     async fn next(&mut self) -> Result<Option<Json>, Failed> {
         let internal = |message: String| Failed {
             code: Code::Internal,
@@ -378,7 +377,7 @@ impl Answers {
         }
     }
 
-    /// A message whose bytes are all there: a flag, the length, the bytes.
+    /// Takes a complete length-prefixed message from the buffer.
     fn take_message(&mut self) -> Option<Bytes> {
         let length = self
             .buffer
@@ -391,7 +390,7 @@ impl Answers {
         Some(self.buffer.split_to(length).freeze())
     }
 
-    /// One line a message: `{"result":…}`, and `{"error":…}` if it ends badly.
+    /// Streams one `{"result":…}` line per message, and an `{"error":…}` line on failure.
     fn lines(self) -> impl futures_util::Stream<Item = Result<Bytes, io::Error>> + Send + 'static {
         stream::unfold(Some(self), |answers| async {
             let mut answers = answers?;

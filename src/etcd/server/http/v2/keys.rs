@@ -1,4 +1,4 @@
-//! `/v2/keys` (`v2http/client.go`).
+//! The `/v2/keys` endpoints (`v2http/client.go`).
 
 use std::sync::Arc;
 
@@ -49,7 +49,7 @@ impl Shown {
     }
 }
 
-/// Wakes whoever waits for a watch.
+/// Wakes the task that is waiting on a watch.
 #[derive(Default)]
 struct Bell(Notify);
 
@@ -173,7 +173,7 @@ fn failed(error: &EtcdError) -> Response {
     refused(&Error::new(Code::RaftInternal, error.to_string(), 0))
 }
 
-/// The request that a form asks for, and whether the answer shall lack the nodes.
+/// Builds a request from a form. The flag is true if the response should omit the nodes.
 fn read(parts: &Parts, key: &[u8], form: &Form, now: Nanos) -> Result<(pb::Request, bool), Error> {
     let not_a_number = |name: &str| {
         Error::new(

@@ -158,7 +158,7 @@ impl V2Handler {
         match self.server.member_update(&Caller::nobody(), request).await {
             Ok(_) => answer::status(StatusCode::NO_CONTENT),
             Err(error) if is_missing(&error) => {
-                // The reference has no answer of its own for one that was removed.
+                // etcd has no specific response for a removed member.
                 if self.server.membership().removed.contains(&id) {
                     return internal_error(&error);
                 }
@@ -234,7 +234,7 @@ async fn peer_urls(request: Request) -> Result<Vec<String>, Response> {
     Ok(urls.iter().map(ToString::to_string).collect())
 }
 
-/// What Go says to JSON that breaks off; our own words for everything else.
+/// Go's message for truncated JSON; our own for other errors.
 fn go_words(body: &[u8], error: &serde_json::Error) -> String {
     if error.is_eof() || body.is_empty() {
         return "unexpected end of JSON input".to_owned();

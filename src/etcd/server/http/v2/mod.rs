@@ -1,4 +1,4 @@
-//! The HTTP of etcd's v2 API (`server/etcdserver/api/v2http`, 3.5.16), served with
+//! HTTP handlers for etcd's v2 API (`server/etcdserver/api/v2http`, 3.5.16), served with
 //! `--enable-v2`.
 
 mod auth;
@@ -35,7 +35,7 @@ pub struct V2Handler {
 }
 
 impl V2Handler {
-    /// For a member.
+    /// Creates the handler for a member.
     pub fn new(server: Server) -> Self {
         Self {
             server,
@@ -43,7 +43,7 @@ impl V2Handler {
         }
     }
 
-    /// Answers if the path is one of v2's; hands the request back otherwise.
+    /// Handles a request for a v2 path, and returns any other request as the error.
     pub async fn handle(&self, request: Request) -> Result<Response, Box<Request>> {
         let Some(path) = mux::decode(request.uri().path()) else {
             return Ok(answer::error(StatusCode::BAD_REQUEST, "400 Bad Request"));
@@ -90,7 +90,7 @@ fn set(response: &mut Response, name: HeaderName, value: impl ToString) {
     }
 }
 
-/// Says which methods would have been right, unless this is one of them.
+/// Returns a 405 response unless the method is allowed.
 fn refuse_method(method: &Method, allowed: &[&str]) -> Option<Response> {
     if allowed.contains(&method.as_str()) {
         return None;
@@ -116,7 +116,7 @@ fn refusal(status: StatusCode, message: &str) -> Response {
     json(status, mvcc::v2::as_go(&Body { message }))
 }
 
-/// What the member itself could not do.
+/// The response for an internal server error.
 fn internal_error(error: &EtcdError) -> Response {
     crate::warn!("etcdhttp/base.go:143", "v2 response error",
         "internal-server-error" => error.to_string());

@@ -5,7 +5,7 @@ use http::{HeaderValue, Method, StatusCode, header};
 
 use crate::http::answer;
 
-/// Resolves `%41`; `None` if an escape is not one.
+/// Percent-decodes a path; `None` if an escape is invalid.
 pub(super) fn decode(path: &str) -> Option<Vec<u8>> {
     let mut bytes = path.bytes();
     let mut decoded = Vec::with_capacity(path.len());
@@ -42,7 +42,7 @@ pub(super) fn clean(path: &[u8]) -> Vec<u8> {
     cleaned
 }
 
-/// Sends a client that asks for a path that is not clean to the clean one.
+/// Redirects a non-canonical path to its clean form.
 pub(super) fn redirect(request: &Request, path: &[u8]) -> Option<Response> {
     let cleaned = clean(path);
     if cleaned == path {

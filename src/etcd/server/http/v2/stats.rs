@@ -1,4 +1,4 @@
-//! `/v2/stats` (`v2http/client.go`, `api/v2stats`).
+//! The `/v2/stats` endpoints (`v2http/client.go`, `api/v2stats`).
 
 use axum::response::Response;
 use http::{Method, StatusCode};

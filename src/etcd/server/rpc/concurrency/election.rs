@@ -19,7 +19,7 @@ use super::{
     prefix, prefix_end, put_op, range_op, revision,
 };
 
-/// Proclamations that may wait for a slow observer.
+/// Number of proclamations buffered for a slow observer.
 const BUFFER: usize = 16;
 
 #[tonic::async_trait]
@@ -62,7 +62,7 @@ impl Election for Context {
             return Err(error);
         }
         let waited = caller.wait_deletes(&prefix, leader.rev - 1).await;
-        // Only a client that has gone withdraws; after an error the key stays.
+        // Only resign if the client disconnects; after an error the key stays.
         standing.forget();
         waited?;
         Ok(Response::new(CampaignResponse {
@@ -109,7 +109,7 @@ impl Election for Context {
         let context = self.clone();
         tokio::spawn(async move {
             tokio::select! {
-                // Whatever disturbs it ends the stream, as in the reference, without a word.
+                // Any error silently ends the stream, as in etcd.
                 _ = caller.observe(&request.name, &sender) => {}
                 () = context.leader_lost(needs_leader) => {
                     let error = super::super::status(&crate::server::EtcdError::NoLeader);
@@ -149,7 +149,7 @@ fn resignation(leader: &LeaderKey) -> TxnRequest {
     }
 }
 
-/// The observer has gone, or the watch was disturbed.
+/// The observer disconnected, or the watch failed.
 struct Ended;
 
 type Observer = mpsc::Sender<Result<LeaderResponse, Status>>;
@@ -180,7 +180,7 @@ impl Caller {
         Ok(done.header)
     }
 
-    /// Tells who leads and what they proclaim, one leader after the other.
+    /// Streams the proclamations of each successive leader.
     async fn observe(&self, name: &[u8], to: &Observer) -> Result<(), Ended> {
         let prefix = prefix(name);
         loop {
@@ -213,7 +213,7 @@ impl Caller {
         }
     }
 
-    /// Tells every proclamation of one leader until its key is gone.
+    /// Streams one leader's proclamations until its key is deleted.
     async fn follow(&self, key: Bytes, since: i64, to: &Observer) -> Result<(), Ended> {
         let watch = Watch::new(&self.context, key, Bytes::new(), since);
         let mut watch = watch.map_err(|_| Ended)?;

@@ -1,5 +1,5 @@
-//! What a lock and an election have in common: who asks has a key of its own under the
-//! name, bound to a lease, and the oldest key owns (`client/v3/concurrency`).
+//! Code shared by locks and elections. Each contender creates a leased key under a common prefix,
+//! and the oldest key wins (`client/v3/concurrency`).
 
 mod election;
 mod lock;
@@ -24,19 +24,19 @@ use wire::{
 
 use super::{Context, watch::Waker};
 
-/// Seconds that a lease of the server's own lives (`defaultSessionTTL`).
+/// TTL in seconds of a lease that the server grants implicitly (`defaultSessionTTL`).
 const SESSION_TTL: i64 = 60;
 /// Responses taken at once from a watch.
 const TAKE: usize = 64;
 
-/// One request, and the right with which it reads and writes.
+/// A request and the credentials for its reads and writes.
 struct Caller {
     context: Context,
     metadata: MetadataMap,
     extensions: Extensions,
 }
 
-/// The reference asks itself through a client whose errors carry no code.
+/// etcd uses an internal client here, whose errors have no status code.
 fn without_code(status: Status) -> Status {
     Status::unknown(status.message())
 }
@@ -77,7 +77,7 @@ impl Caller {
         Ok(granted.id)
     }
 
-    /// Waits until nothing under the prefix is as old as `revision` or older.
+    /// Waits until all keys under the prefix created at or before `revision` are deleted.
     async fn wait_deletes(&self, prefix: &Bytes, revision: i64) -> Result<(), Status> {
         loop {
             let newest = RangeRequest {
@@ -95,7 +95,7 @@ impl Caller {
         }
     }
 
-    /// Something that is done, without anyone's right, if this request is given up.
+    /// Returns a guard that runs `undo`, without credentials, if the request is abandoned.
     fn cleanup(&self, undo: TxnRequest) -> Cleanup {
         Cleanup(Some((self.context.clone(), undo)))
     }
@@ -109,12 +109,12 @@ fn is_delete(event: &Event) -> bool {
     event.r#type() == wire::mvccpb::event::EventType::Delete
 }
 
-/// Undoes what a request began unless it is told that all went well: the client may
-/// leave at any moment, and then nobody awaits the request any more.
+/// A guard that undoes a request's changes unless it is disarmed. The request's future is dropped
+/// whenever the client disconnects.
 struct Cleanup(Option<(Context, TxnRequest)>);
 
 impl Cleanup {
-    /// Nothing is left to undo.
+    /// Disarms the guard.
     fn forget(mut self) {
         self.0 = None;
     }
@@ -122,7 +122,7 @@ impl Cleanup {
     /// Undoes it now.
     async fn now(mut self) {
         if let Some((context, undo)) = self.0.take() {
-            // What can't be undone ends with its lease.
+            // If this fails, the key still expires with its lease.
             let _ = Kv::txn(&context, Request::new(undo)).await;
         }
     }
@@ -136,7 +136,7 @@ impl Drop for Cleanup {
     }
 }
 
-/// A watch by the server itself.
+/// An internal watch.
 struct Watch {
     context: Context,
     stream: WatchStream,
@@ -200,7 +200,7 @@ fn prefix(name: &[u8]) -> Bytes {
     [name, b"/"].concat().into()
 }
 
-/// Where the keys of a prefix, which ends with a slash, end.
+/// The range end for a prefix that ends in a slash.
 fn prefix_end(prefix: &Bytes) -> Bytes {
     let mut end = prefix.to_vec();
     if let Some(last) = end.last_mut() {
@@ -235,7 +235,7 @@ fn get(key: &Bytes) -> RangeRequest {
     }
 }
 
-/// Holds while the key is the one that was created in this revision; 0 for no key.
+/// A compare that succeeds if the key was created at `revision`; 0 means it doesn't exist.
 fn created_at(key: &Bytes, revision: i64) -> Compare {
     Compare {
         result: CompareResult::Equal.into(),

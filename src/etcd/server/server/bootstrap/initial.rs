@@ -1,5 +1,5 @@
-//! A cluster that is about to begin, or that a member joins: what `--initial-cluster`
-//! says, and what running members say.
+//! The initial membership when founding or joining a cluster, from `--initial-cluster` and from
+//! running peers.
 
 use std::{collections::BTreeSet, net::ToSocketAddrs, time::Duration};
 
@@ -97,14 +97,14 @@ impl Initial {
         urls
     }
 
-    /// Refuses to be born twice: a cluster that runs knows its members.
+    /// Fails if a running peer reports that this member was already bootstrapped.
     pub(super) async fn check_not_bootstrapped(
         &self,
         config: &Config,
         peers: &dyn PeerClient,
     ) -> Result<(), EtcdError> {
-        // All at once, and not for long: members that start together listen before they
-        // can answer. A round trip is at most a tenth of the election timeout.
+        // Ask in parallel, with a short timeout: members that start together listen before they can
+        // answer. A round trip is at most a tenth of the election timeout.
         let timeout = Duration::from_millis(config.election_ms / 2);
         let asked = self
             .other_urls()
@@ -128,7 +128,7 @@ impl Initial {
         Ok(())
     }
 
-    /// Learns the ids from a cluster that runs; its members are matched by peer URLs.
+    /// Fetches the IDs from the running cluster, matching members by peer URL.
     pub(super) async fn join(
         mut self,
         _config: &Config,
@@ -196,7 +196,7 @@ impl Initial {
     }
 }
 
-/// A cluster as the reference prints it, so that one sees what to correct.
+/// Formats a cluster as in etcd's error messages.
 fn shown(cluster_id: u64, members: &[Member]) -> String {
     let members = members.iter().map(|member| {
         format!(
@@ -216,8 +216,8 @@ fn shown(cluster_id: u64, members: &[Member]) -> String {
     )
 }
 
-/// A member may join if the cluster's version is not above its own, as far as anyone
-/// tells (`isCompatibleWithCluster`).
+/// A member may join if the cluster's version is not above its own, according to the peers that
+/// respond (`isCompatibleWithCluster`).
 async fn check_compatible(
     existing: &[Member],
     own: u64,
@@ -254,12 +254,12 @@ pub(super) fn cluster_id(members: &[Member]) -> u64 {
     mvcc::cluster_id(members.iter().map(|member| member.id))
 }
 
-/// True if both lists name the same places, by text or, failing that, by address.
+/// Whether two URL lists are equal, literally or after resolving their hosts.
 fn same_urls(left: &[String], right: &[String]) -> bool {
     difference(left, right).is_none()
 }
 
-/// Why two lists do not name the same places, in the words of `netutil.urlsEqual`.
+/// How two URL lists differ, worded as in `netutil.urlsEqual`.
 fn difference(left: &[String], right: &[String]) -> Option<String> {
     if left.len() != right.len() {
         let quoted = |urls: &[String]| {
@@ -301,7 +301,7 @@ fn difference(left: &[String], right: &[String]) -> Option<String> {
     }
 }
 
-/// A URL with an address for its host; sockets have none, and `localhost` stays.
+/// Resolves a URL's host to an address. Unix sockets and `localhost` are left unchanged.
 fn resolve(url: &str) -> Result<String, String> {
     let (scheme, place) = url.split_once("://").ok_or("it has no scheme")?;
     if scheme.starts_with("unix") || place.starts_with("localhost:") {
@@ -312,7 +312,7 @@ fn resolve(url: &str) -> Result<String, String> {
     Ok(format!("{scheme}://{address}"))
 }
 
-/// The words of `advertiseMatchesCluster`.
+/// The error message of `advertiseMatchesCluster`.
 fn mismatch(own: &Member, config: &Config) -> EtcdError {
     let missing = |from: &[String], other: &[String], before: &str| -> String {
         let gone = from.iter().filter(|url| !other.contains(url));

@@ -1,4 +1,5 @@
-//! `kill -9` while clients write: nothing acknowledged is lost, the db is sound.
+//! Sends `kill -9` during writes, and checks that no acknowledged write is lost and the database is
+//! intact.
 
 use std::{path::Path, time::Duration};
 

@@ -1,4 +1,4 @@
-//! A network in memory: members find each other by peer URL, links can be cut.
+//! An in-memory network, addressed by peer URL, whose links can be cut.
 
 use std::{
     collections::{HashMap, HashSet},

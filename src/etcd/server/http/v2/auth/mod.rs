@@ -1,4 +1,4 @@
-//! `/v2/auth`, and who may do what (`v2http/client_auth.go`, `api/v2auth`).
+//! `/v2/auth` and v2 access control (`v2http/client_auth.go`, `api/v2auth`).
 
 mod roles;
 mod store;
@@ -24,13 +24,13 @@ const LIMIT: usize = 10 << 20;
 /// Why a request about users or roles failed.
 #[derive(Debug)]
 pub(super) enum Failure {
-    /// It was refused; the sentence lacks `auth: `.
+    /// The request was rejected. The message has no `auth: ` prefix.
     Refused(StatusCode, String),
-    /// The store said no.
+    /// The v2 store returned an error.
     Store(mvcc::v2::Error),
-    /// It never got there.
+    /// The request didn't reach the store.
     Server(EtcdError),
-    /// What the store holds makes no sense, or the password can't be hashed.
+    /// The stored data is invalid, or hashing the password failed.
     Broken(String),
 }
 
@@ -71,7 +71,7 @@ fn line(status: StatusCode, value: &impl serde::Serialize) -> Response {
     json(status, mvcc::v2::as_go(value) + "\n")
 }
 
-/// Done, and nothing to say.
+/// An empty success response.
 fn done() -> Response {
     json(StatusCode::OK, Bytes::new())
 }
@@ -110,7 +110,7 @@ fn basic(headers: &HeaderMap) -> Option<(String, String)> {
     Some((name.to_owned(), password.to_owned()))
 }
 
-/// What tells who makes a request, and what it is about.
+/// The parts of a request that authorisation needs.
 #[derive(Clone, Copy)]
 pub(super) struct Asked<'a> {
     method: &'a Method,
@@ -157,7 +157,7 @@ impl V2Handler {
         }
     }
 
-    /// The user whose name and password a request has.
+    /// Authenticates a user by basic auth.
     async fn user_by_password(&self, asked: Asked<'_>) -> Option<store::User> {
         let Some((name, password)) = basic(asked.headers) else {
             crate::warn!("v2http/client_auth.go:47", "malformed basic auth encoding");
@@ -171,9 +171,9 @@ impl V2Handler {
         None
     }
 
-    /// The user whom the certificate of the connection names, with `--client-cert-auth`.
-    /// For 3.5.16 the names of the authorities above it count too; here they do not, so
-    /// that nobody becomes another user by how an authority is called.
+    /// Authenticates a user by client certificate, if `--client-cert-auth` is set. etcd 3.5.16 also
+    /// accepts the names of the CAs in the chain. We don't, because a CA's name would let its
+    /// clients impersonate that user.
     async fn user_by_certificate(&self, asked: Asked<'_>) -> Option<store::User> {
         if !self.server.config().client_cert_auth {
             return None;
@@ -181,7 +181,7 @@ impl V2Handler {
         let name = asked.remote?.common_name.as_deref()?;
         crate::debug!("v2http/client_auth.go:70", "found common name", "common-name" => name);
         let user = self.auth_store().user(name, false).await.ok()?;
-        // The store finds users by paths, and a name like `a/../root` leads to another's.
+        // Users are looked up by path, so a name like `a/../root` would resolve to another user.
         if user.user != name {
             return None;
         }
@@ -209,7 +209,7 @@ impl V2Handler {
         false
     }
 
-    /// Whether a request may read or write a key, or all below it.
+    /// Whether a request may read or write a key, or its whole subtree.
     pub(super) async fn has_key_access(
         &self,
         asked: Asked<'_>,

@@ -1,4 +1,4 @@
-//! `/v2/auth/roles`.
+//! The `/v2/auth/roles` endpoints.
 
 use axum::{extract::Request, response::Response};
 use http::{Method, StatusCode};

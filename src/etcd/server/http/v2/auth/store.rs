@@ -17,15 +17,15 @@ use wire::etcdserverpb as pb;
 use super::{Failure, refused};
 use crate::server::Server;
 
-/// Where it is kept (`StorePermsPrefix`).
+/// The path of the auth data (`StorePermsPrefix`).
 const PREFIX: &str = "/2";
 /// The role that may do everything; it can't be changed.
 pub(in super::super) const ROOT: &str = "root";
-/// The role of whoever does not say who they are.
+/// The role of unauthenticated clients.
 pub(in super::super) const GUEST: &str = "guest";
 /// bcrypt's default cost in Go.
 const COST: u32 = 10;
-/// The longest password that bcrypt sees whole, in bytes.
+/// bcrypt's maximum password length in bytes.
 const LONGEST_PASSWORD: usize = 72;
 
 /// A user. Lists that Go has as `nil` are `None`: they are shown as `null`.
@@ -33,7 +33,7 @@ const LONGEST_PASSWORD: usize = 72;
 #[serde(default)]
 pub(in super::super) struct User {
     pub(in super::super) user: String,
-    /// As it was sent, or its hash.
+    /// The plain password from a request, or its hash.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(super) password: String,
     pub(super) roles: Option<Vec<String>>,
@@ -91,7 +91,7 @@ impl User {
         self
     }
 
-    /// With what another one changes; its password is a hash already.
+    /// Returns this user with `change` applied, whose password must already be hashed.
     fn merged(&self, change: &Self) -> Result<Self, Failure> {
         let conflict = |what: &str, role: &str| {
             let name = &change.user;
@@ -140,7 +140,7 @@ impl Role {
         }
     }
 
-    /// Whether it lets into a path, or into all below it.
+    /// Whether the role grants access to a key, or to its whole subtree if `recursive`.
     pub(super) fn may(&self, key: &str, writes: bool, recursive: bool) -> bool {
         let paths = match writes {
             true => &self.permissions.kv.write,
@@ -192,7 +192,7 @@ fn granted(known: &List, more: &List, kind: &str) -> Result<List, Failure> {
     Ok(Some(paths.into_iter().collect()))
 }
 
-/// What is not there is not missed.
+/// Removes `less` from `known`, ignoring missing entries.
 fn revoked(known: &List, less: &List) -> List {
     let mut paths: BTreeSet<String> = known.iter().flatten().cloned().collect();
     for path in less.iter().flatten() {
@@ -380,7 +380,7 @@ impl AuthStore<'_> {
         Ok(user.with_root())
     }
 
-    /// Makes a user, or changes the password of one; whether it was made.
+    /// Creates a user or changes their password. The flag is true if the user was created.
     pub(super) async fn create_or_update_user(&self, user: User) -> Result<(User, bool), Failure> {
         if self.user(&user.user, true).await.is_ok() {
             return Ok((self.update_user(user).await?, false));
@@ -425,7 +425,7 @@ impl AuthStore<'_> {
     }
 
     pub(super) async fn delete_user(&self, name: &str) -> Result<(), Failure> {
-        // Asked for every user, as the reference does: the reads are counted.
+        // Checked for every user, as in etcd, because the read shows up in the statistics.
         if self.is_enabled().await && name == ROOT {
             let text = "Cannot delete root user while auth is enabled.";
             return Err(refused(StatusCode::FORBIDDEN, text));

@@ -1,4 +1,4 @@
-//! `/v2/auth/users`.
+//! The `/v2/auth/users` endpoints.
 
 use axum::{extract::Request, response::Response};
 use http::{Method, StatusCode};
@@ -9,7 +9,7 @@ use super::{
     store::{Role, User, is_empty},
 };
 
-/// A user with what its roles may do.
+/// A user with their roles' permissions.
 #[derive(Serialize)]
 struct Shown {
     user: String,
