@@ -1,29 +1,29 @@
-//! How a command ends when it does not succeed.
+//! Command failures and exit statuses.
 
 /// Exit statuses, as `pkg/cobrautl/error.go` of the reference names them.
 pub mod code {
     /// The server, or the command itself, failed.
     pub const ERROR: u8 = 1;
-    /// No connection could be had.
+    /// Connecting failed.
     pub const BAD_CONNECTION: u8 = 2;
-    /// Standard input (of `txn` and `watch -i`) made no sense.
+    /// Standard input (of `txn` and `watch -i`) was invalid.
     pub const INVALID_INPUT: u8 = 3;
     /// A known flag was given a value that isn't supported.
     pub const BAD_FEATURE: u8 = 4;
-    /// Something that was under way was cut short.
+    /// An operation was interrupted.
     pub const INTERRUPTED: u8 = 5;
     /// The arguments are wrong.
     pub const BAD_ARGS: u8 = 128;
 }
 
-/// The end of a command that failed.
+/// A command failure.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{}", message.as_deref().unwrap_or("the command failed; see the error above"))]
 pub struct Exit {
     /// The process's exit status.
     pub code: u8,
-    /// Printed to standard error as `Error: …`; nothing is printed when absent
-    /// because the command has already said what it had to say.
+    /// Printed to standard error as `Error: …`. `None` if the command has already reported the
+    /// failure.
     pub message: Option<String>,
 }
 
@@ -55,5 +55,5 @@ impl Exit {
     }
 }
 
-/// What every command gives back.
+/// The result of a command.
 pub type Outcome = Result<(), Exit>;

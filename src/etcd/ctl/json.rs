@@ -4,7 +4,7 @@
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 
-/// Which characters are escaped beyond what JSON demands.
+/// Which characters are escaped beyond what JSON requires.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Escape {
     /// `encoding/json`: HTML's characters and the two line separators.
@@ -59,12 +59,12 @@ impl Object {
         self
     }
 
-    /// A number or a truth value.
+    /// Adds a number or boolean.
     pub fn plain(self, name: &str, value: impl std::fmt::Display) -> Self {
         self.raw(name, &value.to_string())
     }
 
-    /// A number or a truth value, unless it is zero.
+    /// Adds a number or boolean, unless it is zero.
     pub fn plain_omit<T: std::fmt::Display + Default + PartialEq>(
         self,
         name: &str,
@@ -77,12 +77,12 @@ impl Object {
         }
     }
 
-    /// A text.
+    /// Adds a string.
     pub fn text(self, name: &str, value: &str) -> Self {
         self.raw(name, &string(value))
     }
 
-    /// A text, unless it is empty.
+    /// Adds a string, unless it is empty.
     pub fn text_omit(self, name: &str, value: &str) -> Self {
         if value.is_empty() {
             self
@@ -91,7 +91,7 @@ impl Object {
         }
     }
 
-    /// Bytes, unless there are none.
+    /// Adds base64 bytes, unless they are empty.
     pub fn bytes_omit(self, name: &str, value: &[u8]) -> Self {
         if value.is_empty() {
             self
@@ -132,7 +132,7 @@ pub fn list<T>(values: &[T], each: impl Fn(&T) -> String) -> String {
     )
 }
 
-/// A text.
+/// A JSON string.
 pub fn string(value: &str) -> String {
     let mut out = String::new();
     push_string(&mut out, value, Escape::Html);

@@ -1,5 +1,5 @@
-//! Log lines in the two shapes that the reference prints: zap's JSON for what
-//! talks to a server, zap's console form for what works on files.
+//! Logging in the two formats of etcd's tools: zap's JSON for online commands, and zap's console
+//! format for offline ones.
 
 use std::fmt::Write as _;
 use std::io::Write as _;
@@ -9,7 +9,7 @@ use jiff::tz::TimeZone;
 
 use crate::json;
 
-/// How grave a line is.
+/// Log severity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Level {
     /// Progress.
@@ -41,7 +41,7 @@ pub struct Field {
 }
 
 impl Field {
-    /// A text.
+    /// A string field.
     pub fn text(name: &'static str, value: &str) -> Self {
         let mut json = String::new();
         push_zap_string(&mut json, value);
@@ -87,8 +87,8 @@ impl Json {
         Self { logger }
     }
 
-    /// Writes a line to standard error. `caller` is the place in the reference's
-    /// source that writes the same line.
+    /// Writes a line to standard error. `caller` is the source location of the same message in
+    /// etcd.
     pub fn write(self, level: Level, caller: &str, message: &str, fields: &[Field]) {
         let mut line = format!(
             "{{\"level\":\"{}\",\"ts\":\"{}\"",

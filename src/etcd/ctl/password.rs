@@ -1,16 +1,15 @@
-//! Asking for a password: a prompt on standard output, a line of standard input,
-//! which a terminal does not show meanwhile.
+//! Password prompts: prints to standard output and reads a line with terminal echo disabled.
 
 use std::io::{self, IsTerminal as _, Read as _, Write as _};
 
 use nix::sys::termios::{self, LocalFlags, SetArg, Termios};
 
-/// Asks; the answer is without spaces around it, and empty at the end of the input.
+/// Prompts for a password and trims it. Returns an empty string at end of input.
 pub fn ask(prompt: &str) -> io::Result<String> {
     ask_with(prompt, read_line).map(|line| line.trim().to_owned())
 }
 
-/// Asks, and has `read` take the answer, which a terminal does not show meanwhile.
+/// Prompts and calls `read` with echo disabled.
 pub fn ask_with(
     prompt: &str,
     read: impl FnOnce(&mut io::Stdin) -> io::Result<String>,
@@ -22,7 +21,7 @@ pub fn ask_with(
         let _quiet = Quiet::begin();
         read(&mut io::stdin())?
     };
-    // The line feed that ended the answer was not shown.
+    // The user's newline wasn't echoed.
     out.write_all(b"\n")?;
     out.flush()?;
     Ok(line)
@@ -50,8 +49,7 @@ pub fn read_word() -> io::Result<String> {
     Ok(line.split_whitespace().next().unwrap_or("").to_owned())
 }
 
-/// A terminal that shows nothing of what is typed, until this is dropped or a signal
-/// ends the program.
+/// Disables terminal echo until it is dropped or a signal ends the program.
 struct Quiet {
     before: Option<Termios>,
     watching: Option<signal_hook::iterator::Handle>,
@@ -68,14 +66,14 @@ impl Quiet {
         if let Some(before) = &before {
             let mut quiet = before.clone();
             quiet.local_flags.remove(LocalFlags::ECHO);
-            // A terminal that can't be quiet shows the password; asking matters more.
+            // If echo can't be disabled, prompt anyway.
             let _ = termios::tcsetattr(&stdin, SetArg::TCSADRAIN, &quiet);
         }
         Self { before, watching }
     }
 }
 
-/// Ctrl-C must not leave a terminal behind that shows nothing.
+/// Restores terminal echo if a signal ends the program.
 fn restore_at_signals(before: Termios) -> Option<signal_hook::iterator::Handle> {
     use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
     let mut signals = signal_hook::iterator::Signals::new([SIGHUP, SIGINT, SIGTERM]).ok()?;

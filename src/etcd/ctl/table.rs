@@ -1,8 +1,7 @@
-//! Tables as `github.com/olekukonko/tablewriter` 0.0.5 draws them with the
-//! reference's settings: header in capitals and centred, cells to the right,
-//! long cells broken between words.
+//! Tables as `github.com/olekukonko/tablewriter` 0.0.5 draws them with the reference's settings:
+//! header in capitals and centred, cells right-aligned and word-wrapped.
 
-/// Width beyond which a cell is broken.
+/// Width beyond which a cell is wrapped.
 const MAX_WIDTH: usize = 30;
 
 /// Cost of a line that is too long because one word is.
@@ -69,7 +68,7 @@ fn to_the_right(text: &str, width_wanted: usize) -> String {
     )
 }
 
-/// A cell that had to be broken is as wide as it might have been.
+/// A wrapped cell takes the full wrapping width.
 fn cell_width(lines: &[String]) -> usize {
     let longest = lines.iter().map(|line| width(line)).max().unwrap_or(0);
     if lines.len() > 1 {

@@ -1,6 +1,6 @@
-//! The version that this program is equal to.
+//! The etcd version that these tools are compatible with.
 
-/// Version of the reference whose behaviour, files and messages these are.
+/// The etcd release whose behaviour, files and messages we match.
 pub const ETCD: &str = "3.5.16";
 
 /// Version of the API.

@@ -1,5 +1,5 @@
-//! Connections to one or several endpoints: all are kept open, calls take turns
-//! over those that work, and wait while none does.
+//! Round-robin load balancing. Connections to all endpoints are kept open; calls rotate over the
+//! ready ones, and wait if there are none.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -37,7 +37,7 @@ impl Shared {
     }
 }
 
-/// See the module.
+/// A set of connections, one per endpoint.
 pub struct Balancer {
     dialers: Vec<Dialer>,
     shared: Arc<Shared>,
@@ -45,8 +45,7 @@ pub struct Balancer {
 }
 
 impl Balancer {
-    /// A balancer over `endpoints`. As in the reference the scheme of the first
-    /// decides for all whether TLS is used.
+    /// Creates a balancer. As in clientv3, the first endpoint's scheme decides whether all use TLS.
     pub fn new(config: &Config, endpoints: &[String]) -> Result<Self, Exit> {
         let first = Self::dialer(config, &endpoints[0])?;
         let dialers = endpoints
@@ -67,7 +66,7 @@ impl Balancer {
         })
     }
 
-    /// How one endpoint is connected to.
+    /// Builds the dialer for one endpoint.
     pub fn dialer(config: &Config, endpoint: &str) -> Result<Dialer, Exit> {
         let (scheme, address) = endpoint::interpret(endpoint);
         let credentials = config.credentials.as_ref();
@@ -90,8 +89,8 @@ impl Balancer {
         self.login.as_deref()
     }
 
-    /// A connection that works, waiting for one until `deadline` (for ever
-    /// without). Connecting begins with the first call.
+    /// Returns a ready connection, waiting until `deadline` (`None` waits indefinitely). The first
+    /// call starts connecting.
     pub async fn pick(&self, deadline: Option<Instant>) -> Result<Connection, RpcError> {
         self.start();
         loop {
@@ -135,7 +134,7 @@ impl Balancer {
     }
 }
 
-/// Connects, waits for the end of the connection, connects again.
+/// Reconnects whenever the connection closes.
 async fn keep_connected(index: usize, dialer: Dialer, shared: Arc<Shared>) {
     let mut pause = FIRST_PAUSE;
     loop {

@@ -1,5 +1,4 @@
-//! Calls with one answer, and the opening of streams, with the retrying of
-//! `client/v3/retry_interceptor.go`.
+//! Unary and streaming calls, with the retry policy of `client/v3/retry_interceptor.go`.
 
 use std::pin::Pin;
 use std::time::Duration;
@@ -20,25 +19,25 @@ use super::raw::{BytesCodec, Messages, decode};
 use crate::log::{Field, Json, Level};
 use crate::version;
 
-/// Attempts of a call that may be repeated.
+/// Maximum number of attempts for a retryable call.
 const MAX_ATTEMPTS: u32 = 100;
 
 /// Pause between rounds over a quorum of the endpoints.
 const BACKOFF: Duration = Duration::from_millis(25);
 
-/// Bytes that a request may have (`defaultMaxCallSendMsgSize`).
+/// Maximum request size (`defaultMaxCallSendMsgSize`).
 const MAX_REQUEST_BYTES: usize = 2 * 1024 * 1024;
 
-/// Which failures are tried again.
+/// Which failures are retried.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Retry {
-    /// Reads: whatever says `Unavailable`.
+    /// For reads: any `Unavailable` error.
     Repeatable,
-    /// Writes: only what certainly never reached a server.
+    /// For writes: only if the request definitely never reached a server.
     Once,
 }
 
-/// How a call behaves.
+/// Options for a call.
 #[derive(Debug, Clone)]
 pub struct CallOptions {
     /// See [`Retry`].
@@ -53,7 +52,7 @@ pub struct CallOptions {
     pub endpoints: usize,
 }
 
-/// One request, one answer.
+/// Makes a unary call.
 pub async fn unary<Q, R>(
     balancer: &Balancer,
     path: &'static str,
@@ -170,9 +169,8 @@ async fn once(
         .map_err(|status| expire(RpcError::from_status(&status), deadline))
 }
 
-/// A request whose answer is a stream. The outer error is that nothing could be asked,
-/// the inner one that the server refused, which clients of the reference notice when
-/// they read the first message.
+/// Makes a server-streaming call. The outer error means that the request couldn't be sent. The
+/// inner one is the server's rejection, which clientv3 only sees on the first read.
 pub async fn server_stream<Q, R>(
     balancer: &Balancer,
     path: &'static str,
@@ -206,8 +204,7 @@ async fn server_stream_of_bytes(
         .map_err(|status| expire(RpcError::from_status(&status), deadline)))
 }
 
-/// A token may have become stale since the last call, and a stream can't be begun
-/// again, so each begins with a new one.
+/// Gets a fresh token before each stream, because a stream can't be retried if its token is stale.
 async fn log_in_for_stream(balancer: &Balancer, options: &CallOptions) -> Result<(), RpcError> {
     let result = login::log_in(balancer, options).await;
     if let Err(error) = &result {
@@ -221,8 +218,8 @@ async fn log_in_for_stream(balancer: &Balancer, options: &CallOptions) -> Result
     result
 }
 
-/// A stream in each direction. With `need_leader` the server ends it when the
-/// cluster has no leader.
+/// Opens a bidirectional stream. With `need_leader` the server ends it when the cluster has no
+/// leader.
 pub async fn both_streams<Q, R>(
     balancer: &Balancer,
     path: &'static str,
@@ -280,7 +277,7 @@ async fn ready(
         let origin = connection.origin();
         let mut client =
             Grpc::with_origin(connection, origin).max_decoding_message_size(usize::MAX);
-        // A connection that closes between the two is picked no more.
+        // A connection that has closed meanwhile won't be picked again.
         if client.ready().await.is_ok() {
             return Ok(client);
         }
@@ -299,7 +296,8 @@ async fn within<T>(
     }
 }
 
-/// A server that saw the deadline first is told from one that ended the call itself.
+/// Distinguishes our own deadline, even if the server noticed it first, from a server-side
+/// cancellation.
 fn expire(mut error: RpcError, deadline: Option<Instant>) -> RpcError {
     if error.code == Code::DeadlineExceeded && deadline.is_some() && !error.is_etcd() {
         error.expired = true;

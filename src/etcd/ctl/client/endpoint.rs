@@ -1,4 +1,4 @@
-//! Endpoints as people type them: `10.0.0.1:2379`, `https://etcd:2379`.
+//! Parses endpoints such as `10.0.0.1:2379` and `https://etcd:2379`.
 
 /// Whether an endpoint wants TLS.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -11,7 +11,7 @@ pub enum Scheme {
     Either,
 }
 
-/// Where a connection goes.
+/// The address to dial.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Address {
     /// Host and port, or whatever was typed; dialing says what is wrong with it.
@@ -37,7 +37,7 @@ impl std::fmt::Display for Address {
     }
 }
 
-/// What stands after the scheme, as log lines show it.
+/// The part after the scheme, as shown in logs.
 pub fn authority(endpoint: &str) -> &str {
     if let Some((_, rest)) = endpoint.split_once("://") {
         return rest;
@@ -59,7 +59,7 @@ pub fn interpret(endpoint: &str) -> (Scheme, Address) {
     let scheme = match endpoint.split_once("://") {
         Some(("https", _)) => Scheme::Tls,
         Some(("http", _)) => Scheme::Plain,
-        // An unknown scheme is dialed as typed, which fails in words of its own.
+        // An unknown scheme is dialed as typed, which fails with a suitable error.
         _ => return (Scheme::Either, Address::Tcp(endpoint.to_owned())),
     };
     let host = authority(endpoint);

@@ -1,4 +1,4 @@
-//! Errors of calls, worded as the reference's client words them.
+//! RPC errors, worded like clientv3's.
 
 use tonic::Code;
 
@@ -7,21 +7,21 @@ use tonic::Code;
 pub struct RpcError {
     /// gRPC's status.
     pub code: Code,
-    /// The server's sentence, or ours when no server answered.
+    /// The server's message, or ours when no server answered.
     pub message: String,
     /// The caller's own deadline has passed.
     pub expired: bool,
 }
 
-/// Sentences of `api/v3rpc/rpctypes/error.go` that don't begin with
-/// [`PREFIX`] don't exist; those that do are shown without gRPC's wrapping.
+/// The prefix of all messages in `api/v3rpc/rpctypes/error.go`, which are shown without gRPC's
+/// wrapping.
 const PREFIX: &str = "etcdserver: ";
 
-/// A sentence that has gRPC's wrapping already: why a watch was refused.
+/// The prefix of an already wrapped message, such as a watch's cancel reason.
 const WRAPPED: &str = "rpc error: ";
 
 impl RpcError {
-    /// The caller's deadline passed; `reason` is what stood in the way.
+    /// The caller's deadline passed; `reason` is the underlying cause.
     pub fn deadline(reason: impl Into<String>) -> Self {
         Self {
             code: Code::DeadlineExceeded,
@@ -39,7 +39,7 @@ impl RpcError {
         }
     }
 
-    /// Whether the sentence is one of the server's own errors.
+    /// Whether this is one of etcd's own errors.
     pub fn is_etcd(&self) -> bool {
         self.message.starts_with(PREFIX)
     }
@@ -49,7 +49,7 @@ impl RpcError {
         matches!(self.code, Code::DeadlineExceeded | Code::Cancelled)
     }
 
-    /// Whether the same may succeed a moment later on another connection.
+    /// Whether the error is transient, so a retry on another connection may succeed.
     pub fn is_passing(&self) -> bool {
         !self.expired && matches!(self.code, Code::Unavailable | Code::Internal)
     }
@@ -63,7 +63,7 @@ impl RpcError {
         )
     }
 
-    /// A problem of the answer's transport, as tonic reports it.
+    /// Converts a tonic status.
     pub fn from_status(status: &tonic::Status) -> Self {
         use std::error::Error as _;
         if status.source().is_some() {
@@ -77,8 +77,7 @@ impl RpcError {
     }
 }
 
-/// What people read: the server's sentence, or `context deadline exceeded`, or
-/// gRPC's wrapping of anything else.
+/// Shows the server's message, or `context deadline exceeded`, or gRPC's wrapping of anything else.
 impl std::fmt::Display for RpcError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         if self.is_etcd() || self.message.starts_with(WRAPPED) {

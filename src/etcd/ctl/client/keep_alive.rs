@@ -1,4 +1,4 @@
-//! Keeping a lease alive, as `client/v3/lease.go` does it.
+//! Lease keepalives, as in `client/v3/lease.go`.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ const PATH: &str = "/etcdserverpb.Lease/LeaseKeepAlive";
 /// Pause before a broken stream of renewals is opened again.
 const RETRY_WAIT: Duration = Duration::from_millis(500);
 
-/// A lease that has not been heard of for so long when nothing was ever heard.
+/// Timeout for the first keepalive response.
 const FIRST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Renews once.
@@ -43,8 +43,8 @@ pub async fn once(client: &Client, id: i64) -> Result<pb::LeaseKeepAliveResponse
     }
 }
 
-/// Renews each third of the lease's time until it is gone or has not been heard
-/// of for its whole time. `heard` gets each answer.
+/// Renews the lease every third of its TTL, until it is gone or a whole TTL passes without a
+/// response. Calls `heard` with each response.
 pub async fn for_ever(
     client: &Client,
     id: i64,
@@ -62,8 +62,7 @@ pub async fn for_ever(
             &options,
         );
         let opened = tokio::time::timeout_at(deadline, async {
-            // The request goes first: the server answers the call only with the
-            // first answer.
+            // Send the request first: the server only sends headers with its first response.
             let _ = sender.send(pb::LeaseKeepAliveRequest { id }).await;
             opening.await
         });
@@ -84,7 +83,7 @@ pub async fn for_ever(
                 let ttl = Duration::from_secs(answer.ttl as u64);
                 deadline = Instant::now() + ttl;
                 heard(&answer)?;
-                // The reference looks twice a second whether it is time.
+                // clientv3 checks twice a second whether a renewal is due.
                 let turns = (ttl / 3)
                     .as_millis()
                     .div_ceil(RETRY_WAIT.as_millis())

@@ -1,4 +1,4 @@
-//! Reading `/metrics` of a member, which is HTTP/1.1 beside gRPC on one port.
+//! Fetches a member's `/metrics` over HTTP/1.1, on the same port as gRPC.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use hyper_util::rt::TokioIo;
 use super::balancer::Balancer;
 use super::{Config, connect};
 
-/// Fetches the page. The error is a sentence without a name of the endpoint.
+/// Fetches the page. The error message doesn't include the endpoint.
 pub async fn fetch(config: &Config, endpoint: &str) -> Result<String, String> {
     let mut dialer = Balancer::dialer(config, endpoint).map_err(|exit| exit.to_string())?;
     if let Some(tls) = &dialer.tls {
@@ -22,7 +22,7 @@ pub async fn fetch(config: &Config, endpoint: &str) -> Result<String, String> {
         .await
         .map_err(|error| error.to_string())?;
     tokio::spawn(async move {
-        // What ended it is told by the request.
+        // Connection errors are reported by the request.
         let _ = connection.await;
     });
     let request = http::Request::get("/metrics")

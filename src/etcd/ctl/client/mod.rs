@@ -1,5 +1,5 @@
-//! A client of etcd's v3 API with the habits of `clientv3`: several endpoints
-//! with fail-over, the same waiting, retrying, time-outs and words.
+//! A client for etcd's v3 API that behaves like `clientv3`: the same failover, retries, timeouts
+//! and error messages.
 
 mod balancer;
 mod call;
@@ -50,7 +50,7 @@ pub struct Config {
     /// Certificates; `None` when no flag asked for TLS. An endpoint with
     /// `https://` uses TLS even so.
     pub credentials: Option<Credentials>,
-    /// Who the client is for the server; `None` for nobody.
+    /// The user to authenticate as; `None` for anonymous.
     pub login: Option<Arc<Login>>,
     /// How long logging in may take; zero for no limit.
     pub dial_timeout: Duration,
@@ -65,17 +65,17 @@ pub struct Client {
 }
 
 impl Client {
-    /// A client that has logged in, if its configuration names a user. A runtime of
-    /// its own does this, so that a command can open its client before it begins.
+    /// Creates a client and authenticates if a user is configured. Uses a temporary runtime, so it
+    /// can be called from synchronous code.
     pub fn open(config: Config) -> Result<Self, Exit> {
         if config.login.is_some() {
-            // The token stays; the connection goes with the runtime.
+            // Only the token outlives the temporary runtime.
             block_on(Self::logged_in(config.clone()))?;
         }
         Self::new(config)
     }
 
-    /// The same within a runtime.
+    /// The async version of [`Client::open`].
     pub async fn logged_in(config: Config) -> Result<Self, Exit> {
         let client = Self::new(config)?;
         login::log_in(client.any(), &client.login_options())
@@ -84,7 +84,7 @@ impl Client {
         Ok(client)
     }
 
-    /// A client for `config` that is nobody yet.
+    /// Creates a client without authenticating.
     pub fn new(config: Config) -> Result<Self, Exit> {
         if config.endpoints.is_empty() {
             return Err(Exit::new(
@@ -101,17 +101,17 @@ impl Client {
         &self.config.endpoints
     }
 
-    /// What the client was made from.
+    /// The client's configuration.
     pub fn config(&self) -> &Config {
         &self.config
     }
 
-    /// Connections to the endpoints together.
+    /// The balancer over all endpoints.
     pub fn any(&self) -> &Balancer {
         &self.balancer
     }
 
-    /// Asks that very endpoint.
+    /// Sends a request to one specific endpoint.
     pub async fn ask_only<Q, R>(
         &self,
         endpoint: &str,
@@ -139,8 +139,8 @@ impl Client {
         self.options(Retry::Once, deadline)
     }
 
-    /// How log lines name the client's target. The reference prints the address
-    /// of a Go object in the middle; ours is a number of no meaning, too.
+    /// The client's target as shown in logs. clientv3 includes a Go pointer, for which we use an
+    /// arbitrary number.
     pub fn target(&self) -> String {
         let authority = endpoint::authority(&self.config.endpoints[0]);
         format!(
@@ -161,26 +161,26 @@ impl Client {
     }
 }
 
-/// Why one endpoint could not be asked.
+/// Why a request to a specific endpoint failed.
 #[derive(Debug, thiserror::Error)]
 pub enum AskError {
-    /// No token could be had.
+    /// Authentication failed.
     #[error("failed to getToken from endpoint {endpoint} with maintenance client: {source}")]
     LogIn {
-        /// As typed.
+        /// The endpoint as given.
         endpoint: String,
-        /// Why.
+        /// The cause.
         source: RpcError,
     },
-    /// It can't be reached in the way that the flags describe.
+    /// The connection settings are invalid.
     #[error(transparent)]
     Config(#[from] Exit),
-    /// It refused, or did not answer.
+    /// The call failed or timed out.
     #[error(transparent)]
     Call(#[from] RpcError),
 }
 
-/// Refuses flags that can't be meant.
+/// Rejects invalid global flags.
 pub fn check_flags(invocation: &Invocation) -> Outcome {
     let parsed = &invocation.parsed;
     for name in ["cert", "key", "cacert"] {
@@ -193,8 +193,8 @@ pub fn check_flags(invocation: &Invocation) -> Outcome {
     Ok(())
 }
 
-/// The configuration that the flags and the environment of a command describe, for
-/// endpoints that [`endpoints`] and a user that [`login::from_flags`] gave.
+/// Builds the configuration from a command's flags and environment, and the results of
+/// [`endpoints`] and [`login::from_flags`].
 pub fn config(
     invocation: &Invocation,
     endpoints: Vec<String>,
@@ -204,7 +204,7 @@ pub fn config(
     config_with(invocation, endpoints, login, tls)
 }
 
-/// The same for a cluster that has TLS of its own.
+/// Like [`config`], with explicit TLS settings.
 pub fn config_with(
     invocation: &Invocation,
     endpoints: Vec<String>,
@@ -234,12 +234,12 @@ pub fn endpoints(invocation: &Invocation) -> Result<Vec<String>, Exit> {
     Ok(typed.iter().map(|e| e.trim().to_owned()).collect())
 }
 
-/// Runs what talks to a server. One thread is enough: there is one thing to do.
+/// Runs a future on a single-threaded runtime.
 pub fn block_on<T>(future: impl Future<Output = Result<T, Exit>>) -> Result<T, Exit> {
     run_on(tokio::runtime::Builder::new_current_thread(), future)
 }
 
-/// The same for many things at once, on all cores.
+/// Runs a future on a multi-threaded runtime.
 pub fn block_on_all_cores<T>(future: impl Future<Output = Result<T, Exit>>) -> Result<T, Exit> {
     run_on(tokio::runtime::Builder::new_multi_thread(), future)
 }
@@ -251,7 +251,7 @@ fn run_on<T>(
     run_pinned(builder, std::pin::pin!(future))
 }
 
-/// Without the future's type, so that a runtime is compiled once and not for each command.
+/// Type-erased, so that a runtime is compiled once and not for each command.
 fn run_pinned<T>(
     mut builder: tokio::runtime::Builder,
     future: Pin<&mut dyn Future<Output = Result<T, Exit>>>,
@@ -261,12 +261,12 @@ fn run_pinned<T>(
         .build()
         .map_err(|error| Exit::error(format!("cannot start the client: {error}")))?;
     let outcome = runtime.block_on(future);
-    // A look-up of a name that hangs must not hold up the end.
+    // A hanging DNS lookup must not delay exit.
     runtime.shutdown_background();
     outcome
 }
 
-/// When a short command gives up.
+/// The deadline for a short-running command.
 pub fn deadline(invocation: &Invocation) -> Instant {
     Instant::now() + nanos(invocation.parsed.duration("command-timeout"))
 }

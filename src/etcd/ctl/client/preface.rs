@@ -1,4 +1,4 @@
-//! Watching the first bytes that a server sends, and what broke the stream.
+//! Observes the server's HTTP/2 preface and records why a connection failed.
 
 use std::io;
 use std::pin::Pin;
@@ -20,10 +20,10 @@ struct State {
     failure: Option<Failure>,
 }
 
-/// What broke a stream, in Go's words.
+/// A stream failure, with Go's message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Failure {
-    /// While reading; `EOF` when the server just left.
+    /// While reading; `EOF` when the server closed the connection.
     Read(String),
     /// While writing.
     Write(String),
@@ -37,7 +37,7 @@ pub struct Preface {
 }
 
 impl Preface {
-    /// Waits until a whole frame header has come.
+    /// Waits until a whole frame header has arrived.
     pub async fn seen(&self) {
         loop {
             let arrived = self.arrived.notified();
@@ -48,12 +48,12 @@ impl Preface {
         }
     }
 
-    /// Whether a whole frame header has come.
+    /// Whether a whole frame header has arrived.
     pub fn was_seen(&self) -> bool {
         self.lock().first.len() >= FRAME_HEADER
     }
 
-    /// Whether what came isn't the first frame of an HTTP/2 server.
+    /// Whether the bytes received aren't an HTTP/2 server preface.
     pub fn looks_wrong(&self) -> bool {
         self.lock()
             .first
@@ -78,7 +78,7 @@ pub struct Watched<S> {
     /// `tcp 127.0.0.1:41212->127.0.0.1:2379`.
     ends: String,
     preface: Preface,
-    /// A write failed so, and it isn't told yet.
+    /// A write error that hasn't been reported yet.
     broken: Option<io::Error>,
 }
 
@@ -150,8 +150,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for Watched<S> {
                 other => return other,
             }
         }
-        // A server that refuses a certificate says so before it leaves; its
-        // reason may be waiting to be read.
+        // A server that rejects our certificate sends an alert before closing, which may still be
+        // unread.
         let mut scratch = [0; 64];
         let mut scratch = ReadBuf::new(&mut scratch);
         let read = Pin::new(&mut self.stream).poll_read(cx, &mut scratch);

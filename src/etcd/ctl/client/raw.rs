@@ -1,5 +1,5 @@
-//! Messages as bytes. What a call needs of HTTP/2 and gRPC is compiled once for them, and
-//! not for each pair of request and answer: that was half of this crate's machine code.
+//! A gRPC codec for raw bytes. It lets the HTTP/2 and gRPC code be compiled once instead of per
+//! message type, which halved this crate's machine code.
 
 use std::marker::PhantomData;
 
@@ -7,7 +7,7 @@ use bytes::{Buf, BufMut, Bytes};
 use tonic::Status;
 use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder, Streaming};
 
-/// Takes messages that are encoded, and gives such.
+/// Passes encoded messages through unchanged.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct BytesCodec;
 
@@ -45,13 +45,12 @@ impl Decoder for BytesCodec {
     }
 }
 
-/// What the bytes of an answer say. The words are those of gRPC for Rust, the code is the
-/// one that clients of the reference see.
+/// Decodes a response. Errors have tonic's text and the status code that clientv3 would report.
 pub fn decode<R: prost::Message + Default>(message: Bytes) -> Result<R, Status> {
     R::decode(message).map_err(|error| Status::internal(error.to_string()))
 }
 
-/// The answers of a stream.
+/// A stream of responses.
 #[derive(Debug)]
 pub struct Messages<R> {
     inner: Streaming<Bytes>,

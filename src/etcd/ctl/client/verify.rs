@@ -1,4 +1,4 @@
-//! Checking a server's certificate, with Go's reasons for refusing one.
+//! Server certificate verification, with Go's error messages.
 
 use std::fmt;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
 use x509_parser::prelude::{FromDer as _, GeneralName, ParsedExtension, X509Certificate};
 
-/// webpki's verifier with Go's words.
+/// webpki's verifier with Go's error messages.
 pub struct GoVerifier {
     inner: Option<Arc<WebPkiServerVerifier>>,
     roots: Vec<CertificateDer<'static>>,

@@ -1,4 +1,4 @@
-//! Watches on one stream, begun again where they stopped when a connection breaks.
+//! Multiplexes watches on one stream, and resumes them after a reconnect.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -27,16 +27,16 @@ const BROADCAST: i64 = -1;
 pub enum WatchEvent {
     /// Events, a progress report, or a cancellation by compaction.
     Response {
-        /// The number that [`Watcher::add`] gave.
+        /// The handle returned by [`Watcher::add`].
         watch: usize,
         /// The answer.
         response: pb::WatchResponse,
     },
-    /// The server ended the watch; `reason` is what it said.
+    /// The server cancelled the watch.
     Ended {
-        /// The number that [`Watcher::add`] gave.
+        /// The handle returned by [`Watcher::add`].
         watch: usize,
-        /// Why.
+        /// The server's reason.
         reason: RpcError,
     },
 }
@@ -44,7 +44,7 @@ pub enum WatchEvent {
 struct Watch {
     request: pb::WatchCreateRequest,
     ended: bool,
-    /// Events of a response that came in pieces.
+    /// The fragments of a response received so far.
     pieces: Option<pb::WatchResponse>,
 }
 
@@ -77,7 +77,7 @@ impl<'a> Watcher<'a> {
         }
     }
 
-    /// Adds a watch; gives its number.
+    /// Adds a watch and returns its handle.
     pub fn add(&mut self, request: pb::WatchCreateRequest) -> usize {
         let number = self.watches.len();
         self.watches.push(Watch {
@@ -107,8 +107,7 @@ impl<'a> Watcher<'a> {
         self.watches.iter().any(|watch| !watch.ended)
     }
 
-    /// What happens next. Can be dropped and called again without loss. An error
-    /// ends all watches.
+    /// Waits for the next event. Cancel-safe. An error ends all watches.
     pub async fn next(&mut self) -> Result<WatchEvent, RpcError> {
         loop {
             if self.stream.is_none() {
@@ -172,7 +171,7 @@ impl<'a> Watcher<'a> {
         }
     }
 
-    /// Takes an answer of the stream; gives what the watch's owner must know.
+    /// Processes a response and returns the event for the caller, if any.
     fn take(&mut self, response: pb::WatchResponse) -> Option<WatchEvent> {
         self.pause = FIRST_PAUSE;
         let stream = self.stream.as_mut()?;
@@ -184,14 +183,14 @@ impl<'a> Watcher<'a> {
             stream.ids.insert(response.watch_id, number);
             let watch = &mut self.watches[number];
             if watch.request.start_revision == 0 {
-                // Resumed later, it must not miss what happened in between.
+                // Remember the revision, so that resuming misses no events.
                 watch.request.start_revision = revision(&response);
             }
             return None;
         }
         let number = match stream.ids.get(&response.watch_id) {
             Some(number) => *number,
-            // A progress report for all is told once.
+            // A broadcast progress notification is reported once.
             None if response.watch_id == BROADCAST => {
                 self.watches.iter().position(|watch| !watch.ended)?
             }
@@ -245,7 +244,7 @@ impl<'a> Watcher<'a> {
 
 impl Stream {
     fn create(&mut self, number: usize, request: pb::WatchCreateRequest) {
-        // A stream that is gone sends all creations when it is opened again.
+        // If the stream is gone, all watches are recreated when it reopens.
         if self.requests.send(creation(request)).is_ok() {
             self.pending.push_back(number);
         }

@@ -10,7 +10,7 @@ use crate::flags::Invocation;
 use crate::json::Object;
 use crate::print::{self, Sentence, json};
 
-/// What the server says while nobody can be root.
+/// The server's error when the root user lacks the root role.
 const NO_ROOT_ROLE: &str = "etcdserver: root user does not have root role";
 
 fn no_arguments(invocation: &Invocation, name: &str) -> Outcome {
@@ -22,7 +22,7 @@ fn no_arguments(invocation: &Invocation, name: &str) -> Outcome {
     )))
 }
 
-/// `auth enable`: gives the user root the role root, too, when it lacks it.
+/// `auth enable`. Also grants the root role to the root user if necessary.
 pub fn enable(invocation: &mut Invocation) -> Outcome {
     no_arguments(invocation, "enable")?;
     let session = Session::open(invocation)?;

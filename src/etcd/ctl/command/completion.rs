@@ -4,7 +4,7 @@ use crate::exit::{Exit, Outcome};
 use crate::flags::Invocation;
 use crate::print;
 
-/// Where the script of a shell belongs.
+/// Installation instructions for a shell's script.
 pub const fn about(shell: &str) -> &'static str {
     match shell.as_bytes() {
         b"bash" => {

@@ -1,4 +1,4 @@
-//! `etcdctl make-mirror`: what `client/v3/mirror` of the reference does.
+//! `etcdctl make-mirror`, modelled on `client/v3/mirror`.
 
 use std::cell::Cell;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use crate::exit::{Exit, Outcome};
 use crate::flags::Invocation;
 use crate::print;
 
-/// Keys in a page of the first copy.
+/// Page size of the initial copy, in keys.
 const PAGE: i64 = 1000;
 
 /// How often the number of copied keys is printed.
@@ -46,7 +46,7 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
     })
 }
 
-/// A client of the mirror, whose certificates and user are its own.
+/// Creates the destination's client, with its own certificates and user.
 fn open_destination(invocation: &Invocation, endpoint: String) -> Result<Client, Exit> {
     let text = |name: &str| invocation.text(name).to_owned();
     let login = login::read(
@@ -116,8 +116,7 @@ struct Mirror<'a> {
 }
 
 impl Mirror<'_> {
-    /// Copies what is there, then what changes. Ends with the reason why the changes
-    /// ended.
+    /// Copies the existing keys, then follows changes. Returns the reason why the watch ended.
     async fn run(&self) -> Result<String, RpcError> {
         let revision = self.copy_all().await?;
         self.follow(revision).await
@@ -128,9 +127,9 @@ impl Mirror<'_> {
         client::unary(self.from.any(), "/etcdserverpb.KV/Range", request, &options).await
     }
 
-    /// Copies the keys as of one revision, which it gives.
+    /// Copies all keys at one revision, and returns that revision.
     async fn copy_all(&self) -> Result<i64, RpcError> {
-        // Any key will do to learn the revision, but the user may not read any.
+        // Any key gives the revision, but the user may only have access to some.
         let probe = match self.keys.prefix.is_empty() {
             true => b"foo".to_vec(),
             false => self.keys.prefix.clone(),

@@ -16,7 +16,7 @@ pub fn save(invocation: &mut Invocation) -> Outcome {
     };
     let file = path(file);
     let (config, _) = configure(invocation, &[])?;
-    // Only a time limit that someone asked for counts: a snapshot may take long.
+    // Only an explicit timeout applies, since a snapshot can take a long time.
     let deadline = invocation
         .parsed
         .changed("command-timeout")
@@ -33,7 +33,7 @@ pub fn save(invocation: &mut Invocation) -> Outcome {
     print::stdout(format!("Snapshot saved at {}\n", file.display()).as_bytes())
 }
 
-/// `etcdutl snapshot save`, which only says where to go.
+/// `etcdutl snapshot save`, which only refers the user to `etcdctl`.
 pub fn save_refused(_: &mut Invocation) -> Outcome {
     Err(Exit::bad_args(
         "In order to download snapshot use: `etcdctl snapshot save ...`",

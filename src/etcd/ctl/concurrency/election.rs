@@ -1,4 +1,4 @@
-//! An election: `election.go`.
+//! Leader election, as in `election.go`.
 
 use wire::etcdserverpb as pb;
 use wire::mvccpb::KeyValue;
@@ -11,13 +11,13 @@ use crate::client::{Client, RpcError, WatchEvent, Watcher};
 use crate::command::prefix_end;
 use crate::exit::Outcome;
 
-/// An election of that name.
+/// A named election.
 pub struct Election<'a> {
     client: &'a Client,
     prefix: Vec<u8>,
 }
 
-/// The key of whoever stands for election, and when it was created.
+/// A candidate's key and its create revision.
 pub struct Candidate {
     /// The key.
     pub key: Vec<u8>,
@@ -32,7 +32,7 @@ impl<'a> Election<'a> {
         Self { client, prefix }
     }
 
-    /// Stands for election and waits until it is won or `interrupted`.
+    /// Campaigns until elected or `interrupted`.
     pub async fn campaign(
         &self,
         lease: &Lease,
@@ -45,7 +45,7 @@ impl<'a> Election<'a> {
             () = interrupted => Err(Error::Interrupted),
         };
         if won == Err(Error::Interrupted) {
-            // The lease would end it, too, but only when it has run out.
+            // Resign now rather than wait for the lease to expire.
             let _ = tokio::time::timeout(CLEAN_UP, self.resign(&candidate)).await;
         }
         won.map(|()| candidate)
@@ -81,7 +81,7 @@ impl<'a> Election<'a> {
         Ok(candidate)
     }
 
-    /// Puts another proposal in the place of the candidate's last one.
+    /// Updates the candidate's value.
     async fn proclaim(
         &self,
         candidate: &Candidate,
@@ -99,7 +99,7 @@ impl<'a> Election<'a> {
         }
     }
 
-    /// Leaves the election to others.
+    /// Withdraws from the election.
     pub async fn resign(&self, candidate: &Candidate) -> Result<(), RpcError> {
         let delete = pb::DeleteRangeRequest {
             key: candidate.key.clone().into(),
@@ -115,8 +115,7 @@ impl<'a> Election<'a> {
         txn(self.client, request).await.map(|_| ())
     }
 
-    /// Tells each leader and each of its proposals as they come. Ends when the
-    /// cluster can't be watched any more, or when `tell` fails.
+    /// Calls `tell` with each leader's proclamations, until the watch or `tell` fails.
     pub async fn observe(
         &self,
         mut tell: impl FnMut(&pb::RangeResponse) -> Outcome,
@@ -162,7 +161,7 @@ impl<'a> Election<'a> {
         }
     }
 
-    /// Waits for someone to stand; `None` when the watch ends before.
+    /// Waits for the first candidate; `None` if the watch ends first.
     async fn wait_for_first(
         &self,
         revision: i64,

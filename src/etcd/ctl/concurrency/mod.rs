@@ -1,7 +1,6 @@
-//! Locks and elections out of plain keys, leases and watches, as
-//! `client/v3/concurrency` of the reference makes them: whoever wants something puts
-//! the key `NAME/LEASE-ID`, and the oldest key of the prefix has it. So programs
-//! that use the reference's library and these commands wait for each other.
+//! Locks and elections built from keys, leases and watches. Each contender puts the key
+//! `NAME/LEASE-ID`, and the oldest key under the prefix wins. This is the protocol of
+//! `client/v3/concurrency`, so these commands interoperate with programs that use it.
 
 mod election;
 mod mutex;
@@ -19,33 +18,33 @@ use crate::command::prefix_end;
 pub use election::Election;
 pub use mutex::Mutex;
 
-/// Seconds that a lease lives when nothing else was asked for (`session.go`).
+/// The default session TTL (`session.go`).
 pub const DEFAULT_TTL_SECONDS: i64 = 60;
 
-/// How long giving up may take before the lease is left to do it.
+/// Timeout for cleaning up. After that, the key expires with its lease.
 const CLEAN_UP: Duration = Duration::from_secs(2);
 
-/// Why something that is waited for did not come.
+/// Why acquiring a lock or leadership failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    /// The server refused, or is not there.
+    /// A call failed.
     #[error(transparent)]
     Call(#[from] RpcError),
-    /// The key is gone although it was never given up.
+    /// Our key disappeared without being released.
     #[error("mutex: session is expired")]
     Expired,
-    /// Someone else leads meanwhile.
+    /// Another candidate is now the leader.
     #[error("election: not leader")]
     NotLeader,
-    /// The watch ended and nobody said why.
+    /// The watch ended without a reason.
     #[error("lost watcher waiting for delete")]
     Lost,
-    /// A signal ended the waiting.
+    /// Interrupted by a signal.
     #[error("context canceled")]
     Interrupted,
 }
 
-/// A lease that is renewed as long as the work goes on.
+/// A lease that is kept alive while the work runs.
 #[derive(Debug, Clone)]
 pub struct Lease {
     /// Its ID.
@@ -54,7 +53,7 @@ pub struct Lease {
 }
 
 impl Lease {
-    /// Waits until the lease is renewed no more.
+    /// Waits until the lease is no longer being renewed.
     pub async fn gone(&self) {
         let mut gone = self.gone.clone();
         // The other end lives as long as the work does.
@@ -62,8 +61,8 @@ impl Lease {
     }
 }
 
-/// Runs `work` with a lease of so many seconds, renewing it meanwhile. The lease is
-/// not revoked at the end, as the reference's commands do not revoke theirs.
+/// Runs `work` while keeping a lease of `ttl` seconds alive. Like Google's etcdctl, doesn't revoke
+/// the lease afterwards.
 pub async fn with_lease<T>(
     client: &Client,
     ttl: i64,
@@ -111,7 +110,7 @@ async fn get(client: &Client, request: pb::RangeRequest) -> Result<pb::RangeResp
     ask(client, "/etcdserverpb.KV/Range", request, Retry::Repeatable).await
 }
 
-/// What a key holds.
+/// Reads one key.
 pub async fn get_key(client: &Client, key: &[u8]) -> Result<pb::RangeResponse, RpcError> {
     let request = pb::RangeRequest {
         key: key.to_vec().into(),
@@ -172,7 +171,7 @@ fn range_op(range: pb::RangeRequest) -> pb::RequestOp {
     }
 }
 
-/// The answer to the range at that place of a transaction.
+/// The range response at index `at` of a transaction.
 fn range_of(response: &pb::TxnResponse, at: usize) -> Option<&pb::RangeResponse> {
     match response.responses.get(at)?.response.as_ref()? {
         pb::response_op::Response::ResponseRange(range) => Some(range),
@@ -180,8 +179,8 @@ fn range_of(response: &pb::TxnResponse, at: usize) -> Option<&pb::RangeResponse>
     }
 }
 
-/// Waits until no key of the prefix is as old as `revision` or older. Only the
-/// youngest of them is watched: so a key that goes wakes one of those who wait.
+/// Waits until all keys under the prefix created at or before `revision` are deleted. Only the
+/// newest is watched, so each deletion wakes a single waiter.
 async fn wait_for_older(client: &Client, prefix: &[u8], revision: i64) -> Result<(), Error> {
     loop {
         let request = pb::RangeRequest {

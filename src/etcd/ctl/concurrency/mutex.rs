@@ -1,4 +1,4 @@
-//! A lock: `mutex.go`.
+//! A distributed lock, as in `mutex.go`.
 
 use wire::etcdserverpb as pb;
 
@@ -8,7 +8,7 @@ use super::{
 };
 use crate::client::{Client, Retry, RpcError};
 
-/// A lock that someone wants or has.
+/// One contender's handle on a lock.
 pub struct Mutex<'a> {
     client: &'a Client,
     prefix: Vec<u8>,
@@ -16,16 +16,16 @@ pub struct Mutex<'a> {
     lease: i64,
 }
 
-/// What asking for a lock came to.
+/// The result of trying to acquire a lock.
 enum Asked {
-    /// It is had, since this revision.
+    /// Acquired at this revision.
     Had(i64),
-    /// Others were first; this is the revision of the own key.
+    /// Queued behind others. Holds the create revision of our key.
     Behind(i64),
 }
 
 impl<'a> Mutex<'a> {
-    /// A lock of that name, wanted with a lease.
+    /// Creates a handle for the named lock, tied to a lease.
     pub fn new(client: &'a Client, name: &[u8], lease: &Lease) -> Self {
         let mut prefix = name.to_vec();
         prefix.push(b'/');
@@ -37,12 +37,12 @@ impl<'a> Mutex<'a> {
         }
     }
 
-    /// The key that stands for whoever wants it.
+    /// This contender's key.
     pub fn key(&self) -> &[u8] {
         &self.key
     }
 
-    /// Waits for the lock until `interrupted`; gives the revision at which it was had.
+    /// Waits for the lock until `interrupted`. Returns the revision at which it was acquired.
     pub async fn lock(&self, interrupted: impl Future<Output = ()>) -> Result<i64, Error> {
         let mut interrupted = std::pin::pin!(interrupted);
         let asked = tokio::select! {
@@ -62,8 +62,7 @@ impl<'a> Mutex<'a> {
         }
     }
 
-    /// Those who come later must not wait for a key that nobody wants. What went
-    /// wrong first is what is told.
+    /// Deletes our key, so that it doesn't block others, and returns the original error.
     async fn give_up(&self, error: Error) -> Result<i64, Error> {
         let _ = tokio::time::timeout(CLEAN_UP, self.unlock()).await;
         Err(error)
@@ -95,7 +94,7 @@ impl<'a> Mutex<'a> {
         })
     }
 
-    /// Waits for all who asked before the revision `mine`.
+    /// Waits for all contenders that queued before the revision `mine`.
     async fn wait(&self, mine: i64) -> Result<i64, Error> {
         wait_for_older(self.client, &self.prefix, mine - 1).await?;
         let own = get_key(self.client, &self.key).await?;
@@ -105,7 +104,7 @@ impl<'a> Mutex<'a> {
         }
     }
 
-    /// Gives the lock up.
+    /// Releases the lock.
     pub async fn unlock(&self) -> Result<(), RpcError> {
         let request = pb::DeleteRangeRequest {
             key: self.key.clone().into(),

@@ -1,6 +1,6 @@
-//! `etcdutl backup`: a copy of a data directory that belongs to no cluster, for
-//! `etcd --force-new-cluster` (`etcdutl/backup_command.go` of 3.5.16). What it makes
-//! appears at its place when it is whole.
+//! `etcdutl backup`: copies a data directory without its cluster identity, for
+//! `etcd --force-new-cluster` (`etcdutl/backup_command.go` of 3.5.16). The backup is only renamed
+//! into place once it is complete.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::Write as _;
@@ -18,22 +18,22 @@ use wire::walpb;
 use super::{OfflineError, database_file, open, snap_dir, wal_dir};
 use crate::log::{Field, Level, console};
 
-/// What is copied, and where to.
+/// The source and destination of a backup.
 #[derive(Debug, Clone)]
 pub struct Backup {
     /// The data directory.
     pub data_dir: PathBuf,
-    /// Its log, when that is elsewhere.
+    /// The WAL directory, if separate.
     pub wal_dir: Option<PathBuf>,
-    /// The directory to make.
+    /// The backup directory to create.
     pub backup_dir: PathBuf,
-    /// Its log, when that is to be elsewhere.
+    /// The backup's WAL directory, if separate.
     pub backup_wal_dir: Option<PathBuf>,
-    /// Copy what API 3 stored; without it only what API 2 stored.
+    /// Include the v3 data as well as the v2 data.
     pub with_v3: bool,
 }
 
-/// The one member that a backup knows, which the flag below replaces.
+/// The name of the backup's placeholder member.
 const MEMBER_NAME: &str = "etcdctl-v2-backup";
 const PEER_URL: &str = "http://use-flag--force-new-cluster:2080";
 
@@ -76,8 +76,7 @@ fn lonely_member() -> Result<Member, OfflineError> {
     let since = SystemTime::now()
         .duration_since(UNIX_EPOCH)
         .unwrap_or_default();
-    // The low 48 bits tell the time in milliseconds and a count, as
-    // `pkg/idutil` of the reference has it.
+    // The low 48 bits hold the time in milliseconds and a counter, as in etcd's `pkg/idutil`.
     let id = ((since.as_millis() as u64) << 8) & 0xffff_ffff_ffff | 1;
     Ok(Member {
         id,
@@ -87,7 +86,7 @@ fn lonely_member() -> Result<Member, OfflineError> {
     })
 }
 
-/// Directories under names that no etcd looks at, until they are whole.
+/// Staging directories, which etcd ignores until they are renamed.
 struct Work {
     member: PathBuf,
     wal: PathBuf,
@@ -101,7 +100,7 @@ impl Work {
     fn begin(backup_dir: &Path, wal: Option<&Path>) -> Result<Self, OfflineError> {
         let made = (!backup_dir.exists()).then(|| backup_dir.to_owned());
         let part = backup_dir.join("member.copying");
-        // What an earlier attempt left under this name is nobody's.
+        // Remove leftovers from an earlier attempt.
         let _ = fs::remove_dir_all(&part);
         make_dir(&part.join("snap"))?;
         let mut renames = Vec::new();
@@ -131,7 +130,7 @@ impl Work {
 
     fn finish(mut self) -> Result<(), OfflineError> {
         for (from, to) in &self.renames {
-            // An empty directory may stand there, with empty ones in it.
+            // The target may exist and contain empty directories.
             let _ = fs::remove_dir(to.join("snap"));
             let _ = fs::remove_dir(to.join("wal"));
             let _ = fs::remove_dir(to);
@@ -151,7 +150,7 @@ impl Drop for Work {
     fn drop(&mut self) {
         if !self.done {
             for (from, _) in &self.renames {
-                // What can't be removed has a name that says what it is.
+                // Best effort; leftovers are recognisable by name.
                 let _ = fs::remove_dir_all(from);
             }
             if let Some(dir) = &self.made {
@@ -171,8 +170,8 @@ fn make_dir(dir: &Path) -> Result<(), OfflineError> {
         .map_err(OfflineError::file("mkdir", dir))
 }
 
-/// Copies the newest raft snapshot with the new membership; gives the record that
-/// the log must have of it. Without a snapshot that is the beginning.
+/// Copies the latest raft snapshot with the new membership, and returns its WAL record (index 0 if
+/// there is no snapshot).
 fn copy_snapshot(
     data_dir: &Path,
     target: &Path,
@@ -223,7 +222,7 @@ fn newest_snapshot(dir: &Path) -> Result<Option<raftpb::Snapshot>, OfflineError>
     Ok(readable.next())
 }
 
-/// The v2 store with the new membership in the place of the old one.
+/// Replaces the membership in a v2 store.
 fn translate(document: &[u8], member: &Member) -> Result<Vec<u8>, OfflineError> {
     let failed = |error: &dyn std::fmt::Display| {
         OfflineError::Other(format!("cannot translate v2store: {error}"))
@@ -263,7 +262,7 @@ fn translate(document: &[u8], member: &Member) -> Result<Vec<u8>, OfflineError> 
     serde_json::to_vec(&store).map_err(|error| failed(&error))
 }
 
-/// A log without what belongs to the old cluster.
+/// Reads the log, blanking the entries that belong to the old cluster.
 fn read_log(
     dir: &Path,
     from: &walpb::Snapshot,
@@ -285,7 +284,7 @@ fn read_log(
     for entry in &mut contents.entries {
         if let Some(why) = foreign(entry, with_v3) {
             console(Level::Info, "etcdutl/backup_command.go:212", why, &[]);
-            // An empty entry changes nothing, and indexes stay what they are.
+            // Replace it with a no-op entry, to preserve the indices.
             entry.r#type = EntryType::EntryNormal.into();
             entry.data = None;
         }
@@ -293,7 +292,7 @@ fn read_log(
     Ok(contents)
 }
 
-/// Why an entry has no place in a backup; `None` when it has one.
+/// Why an entry is excluded from a backup; `None` if it is kept.
 fn foreign(entry: &Entry, with_v3: bool) -> Option<&'static str> {
     if entry.r#type() != EntryType::EntryNormal {
         return Some("ignoring EntryConfChange raft entry");

@@ -13,7 +13,7 @@ use crate::json::Object;
 use crate::print::Format;
 use crate::table;
 
-/// Bytes of a revision as the bucket `key` has it, and of one of a deletion.
+/// Key lengths in the `key` bucket, for a put and for a tombstone.
 const PUT_BYTES: usize = 17;
 const TOMBSTONE_BYTES: usize = 18;
 
@@ -63,7 +63,7 @@ impl HashKv {
     }
 }
 
-/// Where a change stands in history.
+/// A main and sub revision.
 type Revision = (i64, i64);
 
 /// Reads a key of the bucket `key`: the revision, and whether it is a deletion.
@@ -114,8 +114,8 @@ pub fn hash(file: &Path, revision: i64) -> Result<HashKv, OfflineError> {
             if at.0 > revision {
                 return Ok(());
             }
-            // What a compaction has still to delete does not count, nor does a
-            // deletion at its very revision, which not all versions keep.
+            // Skip revisions that are awaiting compaction, and tombstones at the compaction
+            // revision, which not all versions keep.
             if at.0 <= compacted && !keep.is_empty() && !keep.contains(&at) {
                 return Ok(());
             }
@@ -153,7 +153,7 @@ pub fn compacted(tx: &bolt::ReadTx) -> bolt::Result<i64> {
     Ok(newest)
 }
 
-/// The last revision of each key up to one, unless it is a deletion.
+/// Each key's last revision up to `revision`, unless it is a tombstone.
 fn kept(bucket: &bolt::Bucket<'_>, revision: i64) -> bolt::Result<HashSet<Revision>> {
     let mut last: HashMap<bytes::Bytes, (Revision, bool)> = HashMap::new();
     bucket.for_each(|key, value| {

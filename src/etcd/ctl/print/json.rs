@@ -1,4 +1,4 @@
-//! JSON with the names, the order and the omissions of the reference's types.
+//! The `json` output format, with the field names, order and omissions of etcd's Go types.
 
 use wire::etcdserverpb as pb;
 use wire::etcdserverpb::response_op::Response as Op;
@@ -103,7 +103,7 @@ fn event(event: &Event) -> String {
 
 /// `watch`: the client's own type, whose fields have no tags.
 pub fn watch(response: &pb::WatchResponse) -> String {
-    // What the client made up has no list; what came from a server has one.
+    // Responses synthesised by the client have no list; the server's always do.
     let events = match response.header {
         None => "null".into(),
         Some(_) => list(&response.events, event),

@@ -1,5 +1,4 @@
-//! What commands print: one file a format. Bytes of keys and values go to
-//! standard output as they are.
+//! Output formats, one per file. Keys and values are written as raw bytes.
 
 pub mod fields;
 pub mod json;
@@ -19,13 +18,13 @@ pub use status::{Alarms, EndpointHash, EndpointHealth, EndpointStatus};
 /// `--write-out`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Format {
-    /// For people.
+    /// Human-readable text.
     Simple,
-    /// One field a line.
+    /// One field per line.
     Fields,
     /// JSON.
     Json,
-    /// The message as it came.
+    /// The raw protobuf message.
     Protobuf,
     /// A table.
     Table,
@@ -56,28 +55,28 @@ impl Format {
     }
 }
 
-/// A response in the formats it has.
+/// Renders a response in the formats that it supports.
 pub trait Show {
-    /// For people.
+    /// Human-readable text.
     fn simple(&self, style: Style, out: &mut Vec<u8>);
-    /// One field a line; false when there is no such form.
+    /// One field per line. Returns false if unsupported.
     fn fields(&self, out: &mut Vec<u8>) -> bool {
         let _ = out;
         false
     }
-    /// JSON; `None` when there is no such form.
+    /// JSON; `None` if unsupported.
     fn json(&self, hex: bool) -> Option<String>;
-    /// The bytes; `None` when there is no such form.
+    /// The encoded message; `None` if unsupported.
     fn protobuf(&self) -> Option<Vec<u8>> {
         None
     }
-    /// A table; `None` when there is no such form.
+    /// A table; `None` if unsupported.
     fn table(&self) -> Option<String> {
         None
     }
 }
 
-/// Habits of the simple format.
+/// Options for the simple format.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Style {
     /// Keys and values as `\x61`.
@@ -89,9 +88,9 @@ pub struct Style {
 /// Prints responses in one format.
 #[derive(Debug, Clone, Copy)]
 pub struct Printer {
-    /// Which.
+    /// The output format.
     pub format: Format,
-    /// How, when simple.
+    /// Options for the simple format.
     pub style: Style,
 }
 
@@ -127,8 +126,7 @@ fn push_line(out: &mut Vec<u8>, line: Option<String>) -> bool {
     true
 }
 
-/// Writes to standard output. A reader that has gone ends the program quietly,
-/// with the status that a shell gives to a broken pipe.
+/// Writes to standard output. On a broken pipe, exits silently with the status of SIGPIPE.
 pub fn stdout(bytes: &[u8]) -> Outcome {
     let mut stdout = std::io::stdout().lock();
     match stdout.write_all(bytes).and_then(|()| stdout.flush()) {
@@ -142,7 +140,7 @@ fn header(header: Option<&pb::ResponseHeader>) -> pb::ResponseHeader {
     header.copied().unwrap_or_default()
 }
 
-/// A response of a call, as itself: every message that has a simple form.
+/// Implements [`Show`] for a response type.
 macro_rules! show {
     ($message:ty, $simple:path, $fields:expr, $json:path) => {
         impl Show for $message {
@@ -184,8 +182,8 @@ show!(
     json::watch
 );
 
-/// The answer of `lease grant` and of its kin has the header's fields beside its
-/// own; as protobuf only the header can be had.
+/// Implements [`Show`] for a lease response, which inlines its header's fields. The protobuf format
+/// prints only the header.
 macro_rules! show_lease {
     ($message:ty, $simple:path, $fields:path, $json:path) => {
         impl Show for $message {
@@ -249,15 +247,15 @@ impl Show for TimeToLive<'_> {
     }
 }
 
-/// An answer that is a sentence for people.
+/// A response whose simple format is a fixed message.
 pub struct Sentence {
-    /// The sentence; empty when a list has nothing in it.
+    /// The message; empty for an empty list.
     pub text: String,
     /// The answer as JSON.
     pub json: String,
-    /// The answer as it came; `None` when the reference can't print it.
+    /// The encoded response; `None` if Google's etcdctl doesn't support the format.
     pub protobuf: Option<Vec<u8>>,
-    /// One field a line; `None` when the reference can't print it.
+    /// One field per line; `None` if Google's etcdctl doesn't support the format.
     pub fields: Option<Vec<u8>>,
 }
 

@@ -1,4 +1,4 @@
-//! For people.
+//! The `simple` (human-readable) output format.
 
 use wire::etcdserverpb as pb;
 use wire::etcdserverpb::response_op::Response as Op;

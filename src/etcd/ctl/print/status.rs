@@ -1,4 +1,4 @@
-//! Answers about endpoints and alarms.
+//! Output of the endpoint and alarm commands.
 
 use prost::Message as _;
 use wire::etcdserverpb as pb;

@@ -1,9 +1,8 @@
-//! Copying the database out of a snapshot file, and reading it there while the copy is
-//! still cold.
+//! Copies the database out of a snapshot file. Reads are served from the still cached source until
+//! the copy is modified.
 //!
-//! The copy goes past the page cache where the file system can do that: a database of
-//! some size would push everything else out of it, and making room for it costs more
-//! than the disk does.
+//! The copy uses direct IO if the file system supports it. A large database would evict everything
+//! else from the page cache, which costs more than the disk writes.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read as _, Seek as _, SeekFrom};
@@ -20,11 +19,10 @@ use super::{HASH_LENGTH, has_hash};
 
 const CHUNK_BYTES: usize = 1024 * 1024;
 
-/// Chunks on their way to be hashed.
+/// Number of chunks queued for hashing.
 const CHUNKS: usize = 4;
 
-/// Where memory and files must begin and end for the disk to read and write them itself;
-/// no disk in use has larger blocks.
+/// Buffer and offset alignment for direct IO, enough for any common disk.
 const BLOCK_BYTES: usize = 4096;
 
 /// The snapshot file.
@@ -58,8 +56,8 @@ impl Source {
         })
     }
 
-    /// Copies the database without the hash at its end, and compares the hash. A file
-    /// that is refused has been copied all the same.
+    /// Copies the database without its trailing hash, and verifies the hash. The copy exists even
+    /// if verification fails.
     pub(super) fn copy_to(
         mut self,
         target: &Path,
@@ -87,7 +85,7 @@ impl Source {
             }
         }
         Ok(Copied {
-            // What has no hash may be a database that is being written.
+            // A file without a hash may be a live database.
             source: check.then_some(self.file),
             path: out.path,
             target: out.file,
@@ -138,7 +136,7 @@ impl Source {
     }
 }
 
-/// Bytes that begin where a block of memory does.
+/// A block-aligned buffer.
 struct Chunk {
     memory: Vec<u8>,
     from: usize,
@@ -165,11 +163,11 @@ impl Chunk {
     }
 }
 
-/// The file to make.
+/// The destination file.
 struct Target {
     path: PathBuf,
     file: File,
-    /// The same file past the page cache, as long as that works.
+    /// The same file opened for direct IO, for as long as that works.
     direct: Option<File>,
 }
 
@@ -189,7 +187,7 @@ impl Target {
         Ok(Self {
             path: path.to_owned(),
             file,
-            // Not every file system can.
+            // Not every file system supports direct IO.
             direct: direct.ok(),
         })
     }
@@ -198,7 +196,7 @@ impl Target {
         let is_whole = bytes.len().is_multiple_of(BLOCK_BYTES);
         if let Some(direct) = self.direct.as_ref().filter(|_| is_whole) {
             match direct.write_all_at(bytes, offset) {
-                // Of this disk the blocks are larger, or it was promised too much.
+                // The disk needs a larger alignment, or doesn't support direct IO after all.
                 Err(error) if error.kind() == io::ErrorKind::InvalidInput => self.direct = None,
                 other => {
                     return other.map_err(|error| SnapshotError::file("write", &self.path, error));
@@ -211,8 +209,8 @@ impl Target {
     }
 }
 
-/// The copy, as a database is read and written in it. Until it is changed it is read where
-/// it came from, which is in memory still.
+/// The copy as database storage. Until the first write, reads go to the source, which is still
+/// cached.
 pub(super) struct Copied {
     source: Option<File>,
     path: PathBuf,

@@ -1,5 +1,5 @@
-//! Snapshots: fetching one, looking into one, making a data directory of one.
-//! The offline parts are shared by `etcdctl` and `etcdutl`.
+//! Saving, inspecting and restoring snapshots. The offline parts are shared by `etcdctl` and
+//! `etcdutl`.
 
 mod cluster;
 mod copy;

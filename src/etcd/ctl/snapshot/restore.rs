@@ -1,9 +1,9 @@
 //! `snapshot restore`: a data directory for a member of a new cluster.
 //!
-//! What is written equals etcd 3.5.16's `etcdutl/snapshot/v3_snapshot.go`: the
-//! database with other members and another consistent index, a log that begins
-//! with the members' arrival, a raft snapshot that has seen it. Other than there
-//! nothing appears at its final place before it is whole.
+//! The result matches etcd 3.5.16's (`etcdutl/snapshot/v3_snapshot.go`): the database with new
+//! members and a new consistent index, a log whose entries add those members, and a raft snapshot
+//! that covers the entries. Unlike etcd, we only rename the directories into place once they are
+//! complete.
 
 use std::fs::{self, DirBuilder, File};
 use std::os::unix::fs::DirBuilderExt as _;
@@ -21,14 +21,14 @@ use super::error::SnapshotError;
 use super::status::main_revision;
 use crate::log::{Field, Level, console};
 
-/// What is to be restored, and into what.
+/// Options for a restore.
 #[derive(Debug, Clone)]
 pub struct RestoreOptions {
     /// The snapshot file, or a copied database.
     pub snapshot: PathBuf,
     /// Name of the member.
     pub name: String,
-    /// The directory to make; it may exist when it is empty.
+    /// The data directory, which must be missing or empty.
     pub data_dir: PathBuf,
     /// The log's directory, which must not exist; `None` puts it into `data_dir`.
     pub wal_dir: Option<PathBuf>,
@@ -38,21 +38,21 @@ pub struct RestoreOptions {
     pub initial_cluster: String,
     /// The new cluster's token.
     pub token: String,
-    /// Take the file as it is, with or without a hash at its end.
+    /// Don't require or verify the trailing hash.
     pub skip_hash_check: bool,
-    /// Add so much to the latest revision and mark it as compacted.
+    /// Add this amount to the latest revision and mark it as compacted.
     pub revision_bump: Option<u64>,
-    /// Only told in log lines.
+    /// Only used in log messages.
     pub memory_map_size: u64,
 }
 
-/// The term of everything that a restored log begins with.
+/// The term of a restored log's initial entries.
 const TERM: u64 = 1;
 
-/// The name of `member` while it isn't whole.
+/// The temporary name of the `member` directory.
 const PART: &str = "member.restoring";
 
-/// Restores; gives nothing but the directory.
+/// Restores a snapshot into a new data directory.
 pub fn restore(options: &RestoreOptions) -> Result<(), SnapshotError> {
     let cluster = NewCluster::from_flags(
         &options.name,
@@ -117,7 +117,7 @@ fn is_empty(dir: &Path) -> bool {
     entries.all(|entry| entry.is_ok_and(|entry| entry.file_name() == PART))
 }
 
-/// Leaves out what Go's `filepath.Join` leaves out.
+/// Normalises a path like Go's `filepath.Join`.
 fn clean(path: &Path) -> PathBuf {
     let mut cleaned = PathBuf::new();
     for part in path.components() {
@@ -142,13 +142,13 @@ fn make_dir(dir: &Path) -> Result<(), SnapshotError> {
         .map_err(|error| SnapshotError::file("mkdir", dir, error))
 }
 
-/// The directories under names that no etcd looks at, until they are whole.
+/// Staging directories, which etcd ignores until they are renamed.
 struct Workplace {
     member: PathBuf,
     wal: PathBuf,
-    /// From the names of now to the final ones, in the order of renaming.
+    /// Pairs of temporary and final paths, in rename order.
     renames: Vec<(PathBuf, PathBuf)>,
-    /// Removed when the work fails: it was made for it.
+    /// A directory that we created, and remove on failure.
     made: Option<PathBuf>,
     done: bool,
 }
@@ -162,7 +162,7 @@ impl Workplace {
         let made = (!data_dir.exists()).then(|| data_dir.to_owned());
         make_dir(data_dir)?;
         let part = data_dir.join(PART);
-        // What an earlier attempt left under this name is nobody's.
+        // Remove leftovers from an earlier attempt.
         let _ = fs::remove_dir_all(&part);
         let mut renames = Vec::new();
         let wal = match wal_dir {
@@ -174,7 +174,7 @@ impl Workplace {
                 if let Some(parent) = wal.parent().filter(|p| !p.as_os_str().is_empty()) {
                     make_dir(parent)?;
                 }
-                // What an earlier attempt left under this name is nobody's.
+                // Remove leftovers from an earlier attempt.
                 let _ = fs::remove_dir_all(&wal);
                 renames.push((wal.clone(), dir.to_owned()));
                 wal
@@ -190,8 +190,8 @@ impl Workplace {
         })
     }
 
-    /// Puts the copy of a file that was refused where the reference leaves it: whoever
-    /// tries again has to remove it first. Gives the reason of the refusal.
+    /// Leaves the copy of a rejected file where etcd would, so that it must be removed before
+    /// retrying. Returns `refused`.
     fn leave(&mut self, refused: SnapshotError) -> SnapshotError {
         let Some((part, member)) = self.renames.last() else {
             return refused;
@@ -205,14 +205,14 @@ impl Workplace {
         }
     }
 
-    /// Puts the directories in their places: all of them, or none.
+    /// Renames the directories into place, rolling back on failure.
     fn finish(&mut self) -> Result<(), SnapshotError> {
         sync_dir(&self.member.join("snap"))?;
         sync_dir(&self.member)?;
         for (count, (from, to)) in self.renames.iter().enumerate() {
             if let Err(error) = fs::rename(from, to) {
                 for (from, to) in &self.renames[..count] {
-                    // Back under its old name it is removed with the rest.
+                    // Move it back, so that it is cleaned up with the rest.
                     let _ = fs::rename(to, from);
                 }
                 return Err(SnapshotError::file("rename", from, error));
@@ -239,7 +239,7 @@ impl Drop for Workplace {
             return;
         }
         for (from, _) in &self.renames {
-            // What can't be removed has a name that says what it is.
+            // Best effort; leftovers are recognisable by name.
             let _ = fs::remove_dir_all(from);
         }
         if let Some(dir) = &self.made {
@@ -249,8 +249,8 @@ impl Drop for Workplace {
     }
 }
 
-/// Puts the new members in the place of the old ones. One transaction: the
-/// reference takes four, but nobody can see the file in between.
+/// Replaces the members in one transaction. etcd uses four, but the intermediate states are never
+/// visible.
 fn rewrite(
     copied: Copied,
     cluster: &NewCluster,
@@ -325,8 +325,8 @@ fn empty(tx: &mut WriteTx, bucket: &[u8]) -> bolt::Result<()> {
     Ok(())
 }
 
-/// Raises the latest revision, so that watchers never see one go back, and marks
-/// everything before as compacted, so that no one reads a revision that never was.
+/// Raises the latest revision, so that watchers never see one go back, and marks everything before
+/// as compacted, so that no one reads a revision that never existed.
 fn bump(tx: &mut WriteTx, amount: u64) -> Result<(), SnapshotError> {
     let latest = tx
         .cursor(b"key")
@@ -365,7 +365,7 @@ fn revision_key(main: i64) -> [u8; 17] {
     key
 }
 
-/// The log with the members' arrival, and the raft snapshot after it.
+/// Writes the log entries that add the members, and a raft snapshot that covers them.
 fn write_log(wal_dir: &Path, snap_dir: &Path, cluster: &NewCluster) -> Result<(), SnapshotError> {
     let failed = |error: wal::Error| SnapshotError::Log(error.to_string());
     let metadata = Metadata {

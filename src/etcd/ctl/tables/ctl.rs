@@ -1,4 +1,4 @@
-//! `etcdctl`'s table.
+//! `etcdctl`'s commands and flags.
 
 use super::{WRITE_OUT, completion, restore_flags, users};
 use crate::command as run;
@@ -89,7 +89,7 @@ const GLOBAL: &[Flag] = &[
     text("discovery-srv-name", "service name for SRV discovery"),
 ];
 
-/// In the order in which mistyped words are compared with them.
+/// In the order of "did you mean" suggestions.
 const COMMANDS: &[Command] = &[
     Command {
         run: Some(run::get::run),

@@ -18,8 +18,8 @@ const WRITE_OUT: Flag = Flag::new(
 )
 .short('w');
 
-/// The flags of `snapshot restore` that both programs have; the two differ in
-/// whether `--data-dir` is demanded and in the default of `--initial-memory-map-size`.
+/// The flags of `snapshot restore` that both programs have; the two differ in whether `--data-dir`
+/// is required and in the default of `--initial-memory-map-size`.
 macro_rules! restore_flags {
     ($data_dir:expr, $memory_map:literal) => {
         &[
@@ -57,7 +57,7 @@ macro_rules! completion {
             run: Some($run),
             flags: &[Flag::new("no-descriptions", Kind::Bool, "false", "omit descriptions from completions")],
             long: crate::command::completion::about($shell),
-            // Only this one of the reference has it so.
+            // Upstream sets this only for bash.
             no_flags_in_usage: matches!($shell.as_bytes(), b"bash"),
             ..Command::new($shell, $shell, concat!("Prints the script for ", $shell))
         }

@@ -1,4 +1,4 @@
-//! `etcdutl`'s table.
+//! `etcdutl`'s commands and flags.
 
 use super::{WRITE_OUT, completion, restore_flags};
 use crate::command as run;

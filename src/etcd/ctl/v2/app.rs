@@ -1,4 +1,4 @@
-//! From a command line to a command (`urfave/cli` 1.22: `app.go`, `command.go`).
+//! Command dispatch (`urfave/cli` 1.22: `app.go`, `command.go`).
 
 use std::time::Duration;
 
@@ -16,9 +16,9 @@ pub struct Command {
     pub name: &'static str,
     /// One line.
     pub help: &'static str,
-    /// What stands after the name in usage; empty for `[arguments...]`.
+    /// The arguments in the usage line; empty for `[arguments...]`.
     pub args: &'static str,
-    /// Stands in the place of usage's whole line, if not empty.
+    /// Overrides the whole usage line, if not empty.
     pub usage: &'static str,
     /// More lines, indented; may be empty.
     pub description: &'static str,
@@ -29,7 +29,7 @@ pub struct Command {
 }
 
 impl Command {
-    /// Without anything that is rarely there.
+    /// Creates a command with defaults for the optional fields.
     pub const fn new(name: &'static str, args: &'static str, help: &'static str) -> Self {
         Self {
             name,
@@ -74,7 +74,7 @@ impl Context {
         self.global.text(Self::global_flag(name))
     }
 
-    /// The flag, or the variable that stands for it.
+    /// A global flag's value, falling back to an environment variable.
     pub fn global_or(&self, name: &str, variable: &str) -> String {
         match self.global(name) {
             text if text.is_empty() => std::env::var(variable).unwrap_or_default(),

@@ -16,14 +16,14 @@ fn path(key: &str) -> String {
     }
 }
 
-/// What a write demands of what is there.
+/// A write's `prevExist` precondition.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Before {
     #[default]
     Anything,
-    /// Something must be there.
+    /// The key must exist.
     Something,
-    /// Nothing may be there.
+    /// The key must not exist.
     Nothing,
 }
 
@@ -38,7 +38,7 @@ pub struct Set {
     pub prev_value: String,
     /// 0 for any.
     pub prev_index: u64,
-    /// Seconds; 0 or less for ever.
+    /// The TTL in seconds; 0 or less never expires.
     pub ttl: i64,
 }
 
@@ -119,7 +119,7 @@ pub fn get(
     response::read(&client.ask(&request, false)?)
 }
 
-/// What a removal demands.
+/// Options and preconditions for a delete.
 #[derive(Debug, Clone, Default)]
 pub struct Delete {
     pub dir: bool,
@@ -154,7 +154,7 @@ pub fn delete(client: &mut Client, key: &str, delete: &Delete) -> Result<Respons
     response::read(&client.ask(&request, true)?)
 }
 
-/// A watch that is asked again for each event.
+/// A watch that long-polls for each event.
 pub struct Watch {
     path: String,
     recursive: bool,

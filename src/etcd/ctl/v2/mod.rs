@@ -1,9 +1,8 @@
 //! `ETCDCTL_API=2 etcdctl`: the commands of etcd's v2 API (`etcdctl/ctlv2`, `client/v2`,
 //! 3.5.16).
 //!
-//! `app` reads the command line as the reference's library does (`urfave/cli` 1.22) and
-//! shows help, `tables` has the commands and flags, `command` what each does, `client`
-//! finds a member that answers, `http` is one request.
+//! `app` dispatches the command line like `urfave/cli` 1.22, `tables` defines the commands and
+//! flags, `command` implements them, `client` handles failover, and `http` sends single requests.
 
 mod app;
 mod client;
@@ -22,8 +21,7 @@ use std::{ffi::OsString, process::ExitCode};
 
 pub use app::Context;
 
-/// Writes a line to standard output. Unlike `println!` it does not mind when nobody
-/// reads there.
+/// Writes a line to standard output. Unlike `println!` it doesn't panic on a closed pipe.
 macro_rules! say {
     ($($text:tt)*) => {{
         let line = format!($($text)*) + "\n";
@@ -32,8 +30,7 @@ macro_rules! say {
 }
 pub(crate) use say;
 
-/// The end of a command that failed: what is left to say on standard error, as it
-/// stands there, and the exit status.
+/// A command failure: the exact text for standard error, and the exit status.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct End {
     code: u8,
@@ -41,7 +38,7 @@ pub struct End {
 }
 
 impl End {
-    /// Says a line.
+    /// Prints one line.
     pub fn line(code: u8, text: impl std::fmt::Display) -> Self {
         Self {
             code,
@@ -49,7 +46,7 @@ impl End {
         }
     }
 
-    /// Says `Error:  …` (`handleError`), and each member's failure if the cluster failed.
+    /// Prints `Error:  …` (`handleError`), and each member's failure if the cluster failed.
     pub fn error(code: u8, failure: &client::Failure) -> Self {
         let detail = match failure {
             client::Failure::Cluster(all) => client::detail(all) + "\n",
@@ -61,7 +58,7 @@ impl End {
         }
     }
 
-    /// Says nothing more.
+    /// Prints nothing.
     pub fn silent(code: u8) -> Self {
         Self {
             code,

@@ -1,4 +1,4 @@
-//! Passwords: after the colon of a name, or typed.
+//! Reads passwords from `name:password` or a prompt.
 
 use std::io::{self, Read};
 
@@ -12,7 +12,7 @@ pub fn of(user: &str, prompt: &str) -> io::Result<(String, String)> {
     }
 }
 
-/// Asks for a line that the terminal does not show.
+/// Prompts for a line with echo disabled.
 pub fn ask(prompt: &str) -> io::Result<String> {
     let line = password::ask_with(prompt, read_line)?;
     Ok(line.trim_end_matches('\r').to_owned())

@@ -1,4 +1,4 @@
-//! `etcdctl check datascale`: how much memory a member needs for so many keys.
+//! `etcdctl check datascale`: measures a member's memory usage for a given number of keys.
 
 use tokio::time::interval;
 
@@ -10,7 +10,7 @@ use crate::command::{configure, failed};
 use crate::exit::{Exit, Outcome, code};
 use crate::flags::Invocation;
 
-/// A load.
+/// A workload size.
 #[derive(Debug, Clone, Copy)]
 struct Load {
     keys: u64,
@@ -75,7 +75,7 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
     })
 }
 
-/// Bytes of memory that the first endpoint's process has.
+/// The memory usage of the first endpoint's process, in bytes.
 async fn memory(config: &Config, when: &str) -> Result<f64, Exit> {
     let problem = match metrics::fetch(config, &config.endpoints[0]).await {
         Ok(page) => match metrics::value(&page, MEMORY) {

@@ -1,4 +1,4 @@
-//! Puts from many clients at once, and how long they took.
+//! A load generator: concurrent puts and their latencies.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,13 +10,13 @@ use wire::etcdserverpb as pb;
 use crate::client::{self, Client, Retry};
 use crate::exit::Exit;
 
-/// Bytes of a varint of 64 bits, which is what differs between keys.
+/// Maximum size of a 64-bit varint, the random part of each key.
 const RANDOM_BYTES: usize = 10;
 
-/// What the puts are like.
+/// The keys and values to write.
 #[derive(Debug, Clone)]
 pub struct Shape {
-    /// What keys begin with.
+    /// The key prefix.
     pub prefix: Vec<u8>,
     /// Bytes of a key without the prefix.
     pub key_bytes: usize,
@@ -40,13 +40,13 @@ impl Shape {
     }
 }
 
-/// How one put went.
+/// The result of one put.
 struct Answer {
     error: Option<String>,
     seconds: f64,
 }
 
-/// Workers, one a client, that take puts from a queue.
+/// Workers, one per client, that take puts from a queue.
 pub struct Workers {
     queue: mpsc::Sender<pb::PutRequest>,
     answers: mpsc::UnboundedReceiver<Answer>,
@@ -84,14 +84,14 @@ impl Workers {
         let _ = self.queue.send(put).await;
     }
 
-    /// How many answers have come since the last call.
+    /// Adds the results received so far to `stats`.
     pub fn drain(&mut self, stats: &mut Stats) {
         while let Ok(answer) = self.answers.try_recv() {
             stats.add(answer);
         }
     }
 
-    /// Waits for the answers that are missing, and closes the account.
+    /// Waits for the outstanding results and returns the final statistics.
     pub async fn finish(mut self, mut stats: Stats) -> Stats {
         drop(self.queue);
         while let Some(answer) = self.answers.recv().await {
@@ -113,12 +113,12 @@ async fn send(client: &Client, put: pb::PutRequest) -> Answer {
     }
 }
 
-/// An account of many puts, as `pkg/report` of the reference keeps it.
+/// Statistics for a run, like etcd's `pkg/report`.
 #[derive(Debug, Clone, Default)]
 pub struct Stats {
     /// How long each put that succeeded took, in seconds.
     latencies: Vec<f64>,
-    /// How often each error came.
+    /// The count of each error.
     pub errors: BTreeMap<String, usize>,
     /// From the first put to the last answer.
     pub total: Duration,
@@ -132,17 +132,17 @@ impl Stats {
         }
     }
 
-    /// Answers so far, good and bad.
+    /// The number of results, including errors.
     pub fn count(&self) -> usize {
         self.latencies.len() + self.errors.values().sum::<usize>()
     }
 
-    /// Successful puts a second.
+    /// Successful puts per second.
     pub fn per_second(&self) -> f64 {
         self.latencies.len() as f64 / self.total.as_secs_f64()
     }
 
-    /// Seconds of the slowest; 0 without any.
+    /// The highest latency in seconds; 0 if there are no results.
     pub fn slowest(&self) -> f64 {
         self.latencies.iter().copied().fold(0.0, f64::max)
     }

@@ -1,4 +1,4 @@
-//! `etcdctl check perf`: whether a cluster bears so many writes a second.
+//! `etcdctl check perf`: tests whether a cluster sustains a given write rate.
 
 use std::time::Duration;
 
@@ -13,10 +13,10 @@ use crate::command::{configure, signals};
 use crate::exit::{Exit, Outcome, code};
 use crate::flags::Invocation;
 
-/// A load and what must be borne of it.
+/// A workload size.
 #[derive(Debug, Clone, Copy)]
 struct Load {
-    /// Writes a second.
+    /// Writes per second.
     limit: u32,
     clients: usize,
 }
@@ -44,8 +44,8 @@ const LOADS: [Load; 4] = [
     },
 ];
 
-/// What a healthy cluster keeps to: the share of the writes that come through, and
-/// the seconds that the slowest and the deviation may have.
+/// The thresholds for passing: the fraction of the target rate, and the maximum latency and
+/// standard deviation in seconds.
 const LEAST_SHARE: f64 = 0.9;
 const SLOWEST_SECONDS: f64 = 0.5;
 const DEVIATION_SECONDS: f64 = 0.1;
@@ -57,7 +57,7 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
     let (config, _) = configure(invocation, &[])?;
     let clients = clients(config, load.clients)?;
     block_on_all_cores(async {
-        // Ctrl-C ends the load, but not without cleaning up. SIGTERM ends it all.
+        // Ctrl-C stops the load and cleans up. SIGTERM exits immediately.
         let mut interrupt = signals(SignalKind::interrupt())?;
         let first = &clients[0];
         let hint = format!("'etcdctl del --prefix {}'", plan.prefix);
@@ -89,7 +89,7 @@ async fn write(
     let started = Instant::now();
     let end = started + Duration::from_secs(SECONDS);
     let mut pace = interval(Duration::from_secs(1) / load.limit);
-    // Behind its time it hurries, so that the pace over all is kept.
+    // Catch up on missed ticks, to keep the average rate.
     pace.set_missed_tick_behavior(MissedTickBehavior::Burst);
     let mut refresh = interval(REFRESH);
     let mut stats = Stats::default();

@@ -1,4 +1,4 @@
-//! How far a check is: a line that is written over again and again.
+//! A progress line that is redrawn in place.
 
 use std::time::{Duration, Instant};
 
@@ -26,7 +26,7 @@ impl Progress {
         Ok(progress)
     }
 
-    /// Shows how far it is, and how long the rest takes at this speed.
+    /// Shows the progress and the estimated time remaining.
     pub fn show(&self, done: u64) -> Outcome {
         print::stdout(format!("\r{}", line(done, self.total, self.started.elapsed())).as_bytes())
     }

@@ -9,8 +9,7 @@ use crate::exit::{Exit, Outcome, code};
 use crate::flags::Invocation;
 use crate::print::{self, Format};
 
-/// The command: status 0 when nothing is wrong, 1 when something is, 2 when it could
-/// not look.
+/// Exits with 0 if the files are intact, 1 if there are errors, and 2 if they couldn't be checked.
 pub fn run(invocation: &mut Invocation) -> Outcome {
     let [path] = invocation.args() else {
         return Err(Exit::bad_args(

@@ -1,4 +1,4 @@
-//! `etcdutl`'s commands beside `snapshot` and `defrag`.
+//! `etcdutl`'s commands other than `snapshot` and `defrag`.
 
 pub mod backup;
 pub mod check;

@@ -1,4 +1,4 @@
-//! The database: its file, its pages, its buckets.
+//! Checks a database's file, pages and buckets.
 
 use std::fs::File;
 use std::io::{Read as _, Seek as _, SeekFrom};
@@ -30,18 +30,18 @@ const BUCKETS: [&str; 11] = [
     "test",
 ];
 
-/// What the log must fit to.
+/// The database state that the log must be consistent with.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct State {
-    /// Index of the last entry that is in the database; 0 when it does not say.
+    /// Index of the last entry that is in the database; 0 if not recorded.
     pub consistent_index: u64,
-    /// The term of that entry; 0 when it does not say.
+    /// The term of that entry; 0 if not recorded.
     pub term: u64,
     /// IDs of the members.
     pub members: Vec<u64>,
 }
 
-/// Looks at a database; `None` when it could not be read to its end.
+/// Checks a database. Returns `None` if it couldn't be read completely.
 pub fn check(
     path: &Path,
     shown: &Path,
@@ -76,7 +76,7 @@ pub fn check(
         report.error(&place, format!("{more} more pages are damaged"));
     }
     if !findings.is_empty() {
-        // What hangs from a damaged page can't be trusted, nor always be read.
+        // Anything below a damaged page is unreliable and may be unreadable.
         return Ok(None);
     }
     match buckets(&tx, &place, report) {
@@ -88,7 +88,7 @@ pub fn check(
     }
 }
 
-/// The hash at the end of a snapshot, if there is one.
+/// Verifies a snapshot's trailing hash, if it has one.
 fn check_hash(path: &Path, place: &str, report: &mut Report) -> Result<(), OfflineError> {
     let failed = OfflineError::file("read", path);
     let mut file = File::open(path).map_err(OfflineError::file("open", path))?;

@@ -1,4 +1,4 @@
-//! The log and the raft snapshots, and whether they fit to the database.
+//! Checks the WAL and raft snapshots, and their consistency with the database.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,7 +11,7 @@ use super::super::{OfflineError, snap_dir};
 use super::database::State;
 use super::{Report, relative};
 
-/// Looks at the log of a data directory.
+/// Checks a data directory's WAL.
 pub fn check(
     data_dir: &Path,
     wal: &Path,
@@ -73,7 +73,7 @@ pub fn check(
     Ok(())
 }
 
-/// Looks at the raft snapshots; gives the newest that a member can start from.
+/// Checks the raft snapshots and returns the newest that a member can start from.
 fn snapshots(
     data_dir: &Path,
     recorded: &[walpb::Snapshot],
@@ -120,10 +120,10 @@ fn snapshots(
     Ok(newest)
 }
 
-/// Whether snapshot, database and log tell one story (`server/verify/verify.go`). That function
-/// is for members that were stopped, and wants the database not to be ahead of what the log
-/// says is committed. A member that was killed may have applied an entry before it wrote down
-/// that it is committed; only an entry that the log does not have is somebody else's.
+/// Checks that snapshot, database and log agree, like `server/verify/verify.go`. That code assumes
+/// a clean shutdown and rejects a database that is ahead of the commit index. But a killed member
+/// may have applied an entry before persisting the commit index, so we only reject a database that
+/// is ahead of the last entry.
 fn fits(
     place: &str,
     audit: &wal::Audit,

@@ -1,6 +1,5 @@
-//! `etcdutl check`: what is wrong with a data directory, a database file or a
-//! snapshot, and where. Nothing is changed. It reads in streams: a database of any
-//! size takes some dozens of bytes a key.
+//! `etcdutl check`: finds and locates corruption in a data directory, database file or snapshot. It
+//! is read-only and streams the data, using a few dozen bytes of memory per key.
 
 mod database;
 mod keyspace;
@@ -12,35 +11,35 @@ use std::path::{Path, PathBuf};
 use super::OfflineError;
 use crate::json::{Object, list};
 
-/// Findings of one kind are told one by one up to this number.
+/// Maximum number of similar findings to report individually.
 const MOST: usize = 20;
 
-/// How grave a finding is.
+/// How serious a finding is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Severity {
     /// A member would refuse it, or serve something that was never written.
     Error,
-    /// Worth knowing; a member starts on it all the same.
+    /// Worth knowing, but doesn't prevent a member from starting.
     Note,
 }
 
-/// Something that was found.
+/// A problem or note.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Finding {
     /// See [`Severity`].
     pub severity: Severity,
-    /// The file, and the place in it as far as it is known.
+    /// The file and, if known, the location in it.
     pub place: String,
     /// What is wrong.
     pub what: String,
 }
 
-/// All that was found, and what was looked at.
+/// The findings, and a summary of what was checked.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Report {
     /// In the order in which they were found.
     pub findings: Vec<Finding>,
-    /// A sentence for each part that was read.
+    /// A summary line for each part that was checked.
     pub looked_at: Vec<String>,
 }
 
@@ -152,7 +151,7 @@ impl<'a> Several<'a> {
     }
 }
 
-/// Looks at a data directory, or at a file with a database in it.
+/// Checks a data directory or database file.
 pub fn check(path: &Path, wal_dir: Option<&Path>) -> Result<Report, OfflineError> {
     let kind = fs::metadata(path).map_err(OfflineError::file("open", path))?;
     let mut report = Report::default();

@@ -34,14 +34,14 @@ fn switch(context: &Context, method: &'static str, done: &str) -> Result<(), End
     Ok(())
 }
 
-/// A client; `--debug` tells its endpoints twice.
+/// A client; `--debug` prints its endpoints twice.
 pub(super) fn client(context: &Context) -> Result<Client, End> {
     let client = Client::new(context)?;
     client.tell_endpoints();
     Ok(client)
 }
 
-/// Asks, and fails with what the server says if it answers with another status.
+/// Sends a request. Fails with the server's message unless the status is in `wanted`.
 pub(super) fn ask(
     client: &mut Client,
     request: &Request,

@@ -11,7 +11,7 @@ use crate::v2::{
     code, go_json, say,
 };
 
-/// Asks every member how it is.
+/// Checks the health of every member.
 pub fn run(context: &Context) -> Result<(), End> {
     let forever = context.is_set("forever");
     if forever {

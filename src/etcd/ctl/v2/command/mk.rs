@@ -6,7 +6,7 @@ use crate::v2::{
     keys::{self, Before, Set},
 };
 
-/// Makes a key that is not there yet.
+/// Creates a key that doesn't exist yet.
 pub fn run(context: &Context) -> Result<(), End> {
     let (mut client, key) = client_and_key(context)?;
     let (value, ttl) = (value(context)?, context.int("ttl"));

@@ -1,4 +1,4 @@
-//! `mkdir`, `setdir`, `updatedir`: a directory that must not, may, must be there.
+//! `mkdir` (create), `setdir` (create or update) and `updatedir` (update).
 
 use super::{End, client_and_key, server_error};
 use crate::v2::{

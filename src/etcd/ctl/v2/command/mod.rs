@@ -1,4 +1,4 @@
-//! What the commands do, one file a command.
+//! The v2 commands, one per file.
 
 pub mod auth;
 pub mod backup;
@@ -28,8 +28,7 @@ use super::{
 /// What a command does.
 pub type Action = fn(&Context) -> Result<(), End>;
 
-/// The client that the flags describe, and the key, which comes after it: a client that
-/// can't be made is told before a missing key.
+/// Returns the client and the key argument. Client errors are reported before a missing key.
 fn client_and_key(context: &Context) -> Result<(Client, &str), End> {
     let client = Client::new(context)?;
     match context.args.first() {
@@ -46,7 +45,7 @@ fn server_error(failure: Failure) -> End {
     End::error(code::SERVER_ERROR, &failure)
 }
 
-/// A failure alone on its line, as the commands about members and users tell it.
+/// A failure without a prefix, as the member and user commands print it.
 fn plain(failure: Failure) -> End {
     End::line(code::ERROR, failure)
 }

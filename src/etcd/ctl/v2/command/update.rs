@@ -6,7 +6,7 @@ use crate::v2::{
     keys::{self, Before, Set},
 };
 
-/// Sets the value of a key that is there.
+/// Updates an existing key.
 pub fn run(context: &Context) -> Result<(), End> {
     let (mut client, key) = client_and_key(context)?;
     let set = Set {

@@ -82,8 +82,8 @@ pub fn get(context: &Context) -> Result<(), End> {
         roles.push(match role {
             Role::Name(role) => role,
             Role::Whole { role } => {
-                // The reference first tries to read names, and keeps an empty one for
-                // every role that comes whole.
+                // Google's client first decodes the roles as names, which leaves an empty name for
+                // each role object.
                 blanks.push(String::new());
                 role
             }
