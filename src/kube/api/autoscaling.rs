@@ -1,5 +1,5 @@
-//! HorizontalPodAutoscalers in both versions. They are kept as `autoscaling/v2`; what `v1` has
-//! no fields for stands in annotations there, so that nothing is lost on the way.
+//! Conversion between the HorizontalPodAutoscaler versions. Objects are stored as `autoscaling/v2`;
+//! fields that `v1` lacks round-trip through annotations.
 //!
 //! Source: `pkg/apis/autoscaling/{v1,v2}` (1.37).
 
@@ -12,7 +12,7 @@ const CURRENT: &str = "autoscaling.alpha.kubernetes.io/current-metrics";
 const CONDITIONS: &str = "autoscaling.alpha.kubernetes.io/conditions";
 const BEHAVIOR: &str = "autoscaling.alpha.kubernetes.io/behavior";
 
-/// The CPU utilization in percent that is aimed at if nobody says anything.
+/// The default target CPU utilization, in percent.
 const UTILIZATION: i64 = 80;
 
 /// A field of a metric in `v1` and in `v2`. Quantities that `v1` can't leave out are `0` there.
@@ -74,7 +74,7 @@ const SOURCES: [(&str, &[Field]); 5] = [
     ),
 ];
 
-/// The fields of what was measured last, likewise.
+/// The fields of a metric's status, by type.
 const STATUSES: [(&str, &[Field]); 5] = [
     (
         "object",
@@ -210,7 +210,7 @@ fn older(table: &Table, metrics: &[&Value]) -> String {
     format!("[{}]", metrics.collect::<Vec<_>>().join(","))
 }
 
-/// Metrics of such a text in the form of `v2`; none if it is no good.
+/// Parses such an annotation into `v2` metrics; `None` if it is invalid.
 fn newer(table: &Table, written: &str) -> Option<Vec<Value>> {
     let metrics: Vec<Map<String, Value>> = serde_json::from_str(written).ok()?;
     let metrics = metrics.iter().map(|metric| {
@@ -248,7 +248,8 @@ fn newer(table: &Table, written: &str) -> Option<Vec<Value>> {
     Some(metrics.collect())
 }
 
-/// Names with another first letter: the behavior is written as Go names its fields.
+/// Changes the case of each key's first letter, since the behavior annotation uses Go's field
+/// names.
 fn renamed(value: &Value, first: fn(&char) -> char) -> Value {
     match value {
         Value::Object(fields) => {
@@ -271,7 +272,7 @@ fn annotate(object: &mut Value, key: &str, written: Option<String>) {
     }
 }
 
-/// Takes an annotation off.
+/// Removes an annotation and returns it.
 fn take(object: &mut Value, key: &str) -> Option<String> {
     let annotations = object.get_mut("metadata")?.get_mut("annotations")?;
     let taken = annotations.as_object_mut()?.remove(key);

@@ -1,8 +1,8 @@
-//! References of images: their grammar, and which ones have a program on a node here.
+//! Image references: their syntax, and which images our nodes can really run.
 //!
 //! Reference: `distribution/reference` as Kubernetes 1.32 uses it.
 
-/// The control plane's images: their programs are part of this one.
+/// The control plane images, whose programs are built into kubedrill.
 const PROGRAMS: [&str; 4] = [
     "etcd",
     "kube-apiserver",
@@ -25,7 +25,7 @@ pub fn runs(image: &str) -> bool {
 
 const INVALID: &str = "invalid reference format";
 
-/// Why the kubelet can't make sense of a reference; nothing if it can.
+/// The kubelet's error for an invalid reference; `None` if it is valid.
 #[must_use]
 pub fn problem(image: &str) -> Option<String> {
     let (domain, path) = normalized(image);
@@ -50,7 +50,7 @@ fn normalized(image: &str) -> (&str, String) {
     }
 }
 
-/// Whether the text is a reference by its grammar alone.
+/// Whether an image reference is syntactically valid.
 #[must_use]
 pub fn well_formed(image: &str) -> bool {
     let (rest, digest) = match image.split_once('@') {
@@ -92,7 +92,7 @@ fn is_domain(domain: &str) -> bool {
     host.split('.').all(part) && port.is_none_or(number)
 }
 
-/// Small letters and digits, with a dot, one or two underscores or hyphens between.
+/// Lower-case letters and digits, separated by a dot, one or two underscores, or hyphens.
 fn is_component(part: &str) -> bool {
     let word = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
     if !part.starts_with(word) || !part.ends_with(word) {

@@ -1,4 +1,4 @@
-//! What a Pod asks of its node, all containers together.
+//! A Pod's effective resource requests and limits.
 //!
 //! Reference: `component-helpers/resource/helpers.go` of Kubernetes 1.37.
 
@@ -19,7 +19,7 @@ pub fn requests(pod: &Value) -> Amounts {
     total
 }
 
-/// The limits of a Pod; its overhead is added to what is limited.
+/// A Pod's limits. Its overhead is only added to resources that have a limit.
 #[must_use]
 pub fn limits(pod: &Value) -> Amounts {
     let mut total = of_containers(pod, "limits");
@@ -30,7 +30,7 @@ pub fn limits(pod: &Value) -> Amounts {
     total
 }
 
-/// Adds amounts to others.
+/// Adds `more` to `total`.
 pub fn add(total: &mut Amounts, more: &Amounts) {
     for (name, amount) in more {
         let sum = total.entry(name.clone()).or_insert(Quantity::ZERO);
@@ -46,8 +46,8 @@ fn read(object: &Value, path: &str) -> Amounts {
         .collect()
 }
 
-/// The containers together, or what the greediest init container needs with the
-/// sidecars that run before it.
+/// The larger of the containers' sum and the peak of any init container plus the sidecars started
+/// before it.
 fn of_containers(pod: &Value, kind: &str) -> Amounts {
     let of = |container: &Value| read(container, &format!("resources.{kind}"));
     let mut total = Amounts::new();
@@ -79,7 +79,7 @@ fn raise(total: &mut Amounts, at_least: Amounts) {
     }
 }
 
-/// What is set for the Pod as a whole takes the place of the sum.
+/// Pod-level resources override the containers' sum.
 fn of_pod(total: &mut Amounts, pod: &Value, kind: &str) {
     let mut own = read(pod, &format!("spec.resources.{kind}"));
     own.retain(|name, _| {

@@ -2,7 +2,7 @@
 //!
 //! Source of the grammar and of the canonical form: apimachinery `api/resource` (v0.32).
 
-/// How a quantity was written, which is how it is written again.
+/// A quantity's notation, which is preserved when it is printed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Format {
     Decimal,
@@ -65,7 +65,7 @@ impl Quantity {
         let down = 10i128.checked_pow(u32::try_from(fraction.len()).ok()?)?;
         let scaled = value.checked_mul(multiplier)?.checked_mul(NANO)?;
         let divisor = down.checked_mul(divisor)?;
-        // What is finer than a nano is rounded up, as the reference does.
+        // Round up to nano precision, as Kubernetes does.
         let nano = scaled / divisor + i128::from(scaled % divisor != 0);
         Some(Quantity {
             nano: if negative { -nano } else { nano },
@@ -95,8 +95,8 @@ impl Quantity {
         }
     }
 
-    /// The value as it would be written in the form of another: in whole units,
-    /// rounded up, if that one has other suffixes.
+    /// Converts to the notation of `other`. If that differs, the value is rounded up to whole
+    /// units.
     #[must_use]
     pub fn in_form_of(self, other: Quantity) -> Quantity {
         if self.format == other.format {
@@ -188,7 +188,7 @@ impl std::fmt::Display for Quantity {
     }
 }
 
-/// The canonical form of `text`; none if it is no quantity.
+/// The canonical form of `text`; `None` if it isn't a quantity.
 pub fn canonical(text: &str) -> Option<String> {
     Quantity::parse(text).map(|quantity| quantity.to_string())
 }

@@ -22,7 +22,7 @@ pub fn escape(text: &str) -> String {
     out
 }
 
-/// A path with a query that grows.
+/// A builder for a path and query string.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Target {
     path: String,
@@ -61,7 +61,7 @@ impl Target {
         }
     }
 
-    /// Path and query, as they stand in the request line.
+    /// Path and query, as they appear in the request line.
     #[must_use]
     pub fn finish(self) -> String {
         if self.query.is_empty() {

@@ -1,4 +1,4 @@
-//! Times as the API writes them (RFC 3339, UTC) and ages as people read them.
+//! API timestamps (RFC 3339, UTC) and human-readable ages.
 
 use jiff::Timestamp;
 

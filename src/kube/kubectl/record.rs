@@ -1,4 +1,4 @@
-//! `--record`: the command line, kept in an annotation of what it changes.
+//! `--record`: stores the command line in an annotation on the changed objects.
 
 use crate::client::MERGE_PATCH;
 use crate::cx::Cx;

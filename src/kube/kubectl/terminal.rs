@@ -9,7 +9,7 @@ pub struct RawTerminal {
 }
 
 impl RawTerminal {
-    /// Enters raw mode; `None` when standard input is no terminal.
+    /// Enters raw mode; `None` when standard input isn't a terminal.
     pub fn enter() -> Option<Self> {
         let stdin = std::io::stdin();
         let before = tcgetattr(stdin.as_fd()).ok()?;

@@ -1,5 +1,4 @@
-//! Trust and identity: certificates from the kubeconfig, and rustls's
-//! complaints in Go's words.
+//! TLS configuration from the kubeconfig, with Go's error messages.
 
 use crate::client::Access;
 use crate::error::{Error, Outcome, fail};
@@ -87,7 +86,7 @@ impl Connector {
         })
     }
 
-    /// Shakes hands on a connection.
+    /// Performs the TLS handshake.
     ///
     /// # Errors
     /// The server cannot be trusted, or does not trust us.
@@ -129,7 +128,7 @@ fn roots(authority: Option<Vec<u8>>) -> Outcome<RootCertStore> {
     let mut store = RootCertStore::empty();
     let pem = match authority {
         Some(pem) => pem,
-        // Without an authority of its own, a cluster is trusted as the host does.
+        // Without a CA in the kubeconfig, use the system's.
         None => [
             "/etc/ssl/certs/ca-certificates.crt",
             "/etc/pki/tls/certs/ca-bundle.crt",

@@ -1,4 +1,4 @@
-//! The client's half of a WebSocket (RFC 6455), as much as `exec` needs.
+//! A minimal WebSocket client (RFC 6455) for `exec`.
 
 use crate::client::Client;
 use crate::error::{Error, Outcome};
@@ -14,13 +14,13 @@ type Stream = TokioIo<Upgraded>;
 /// The longest frame that is taken; the API server sends 32 KiB at most.
 const LONGEST: u64 = 16 * 1024 * 1024;
 
-/// What came.
+/// A received frame.
 pub enum Frame {
     /// A message's part, with the channel in its first byte.
     Binary(Vec<u8>),
     /// To be answered with the same payload.
     Ping(Vec<u8>),
-    /// The end.
+    /// A close frame.
     Close,
 }
 
@@ -36,8 +36,8 @@ pub struct Writer {
     stream: WriteHalf<Stream>,
 }
 
-/// Four bytes that nobody can foresee well enough to matter: masking protects
-/// intermediaries, not secrets.
+/// A masking key. It needn't be cryptographically strong: masking protects intermediaries, not
+/// secrets.
 fn mask() -> [u8; 4] {
     let hash = RandomState::new().hash_one(std::time::Instant::now());
     let bytes = hash.to_le_bytes();
@@ -47,7 +47,7 @@ fn mask() -> [u8; 4] {
 /// Opens a WebSocket with one of the protocols.
 ///
 /// # Errors
-/// The server does not agree.
+/// The server rejects the upgrade.
 pub async fn connect(client: &Client, path: &str, protocols: &[&str]) -> Outcome<(Reader, Writer)> {
     let key: Vec<u8> = (0..4).flat_map(|_| mask()).collect();
     let key = base64::engine::general_purpose::STANDARD.encode(key);
@@ -82,8 +82,7 @@ pub async fn connect(client: &Client, path: &str, protocols: &[&str]) -> Outcome
 }
 
 impl Reader {
-    /// The next frame; `None` when the connection ended without a word. Not to
-    /// be dropped halfway unless the connection is given up.
+    /// The next frame; `None` if the connection ended without a close frame. Not cancel-safe.
     pub async fn next(&mut self) -> Outcome<Option<Frame>> {
         loop {
             let mut head = [0; 2];

@@ -1,6 +1,6 @@
-//! Text in lines that are not too wide.
+//! Text wrapping and indentation.
 
-/// Every line behind so many blanks.
+/// Indents every line by `blanks` spaces.
 pub fn indent(text: &str, blanks: usize) -> String {
     let pad = " ".repeat(blanks);
     format!("{pad}{}", text.replace('\n', &format!("\n{pad}")))

@@ -1,4 +1,4 @@
-//! What a request says, in the order and with the titles of `kubectl describe`.
+//! A certificate request's contents, ordered and titled as in `kubectl describe`.
 
 use super::{ADDRESS, DNS, EMAIL, Request, URI};
 use core::net::IpAddr;
@@ -6,7 +6,7 @@ use x509_parser::oid_registry::{OID_X509_POSTAL_CODE, OID_X509_STREET_ADDRESS};
 use x509_parser::prelude::{FromDer, X509Name};
 use x509_parser::x509::AttributeTypeAndValue;
 
-/// A title and its values, which are never none.
+/// A title and at least one value.
 pub type Part = (&'static str, Vec<String>);
 
 impl Request {

@@ -1,4 +1,4 @@
-//! IP addresses and blocks of them. (`apimachinery/pkg/util/validation/ip.go`, 0.37.)
+//! Validation of IP addresses and CIDR blocks. (`apimachinery/pkg/util/validation/ip.go`, 0.37.)
 
 use core::net::{IpAddr, Ipv4Addr};
 
@@ -37,7 +37,7 @@ pub(super) fn ip(field: &Field<'_>) -> Option<IpAddr> {
     Some(ip)
 }
 
-/// A block of addresses: where it begins and how many bits are fixed.
+/// A CIDR block: an address and a prefix length.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Block {
     start: IpAddr,
@@ -64,7 +64,7 @@ impl Block {
         Some((ip, Block { start, bits }))
     }
 
-    /// Whether `other` is a smaller part of this block.
+    /// Whether `other` is a strict subset of this block.
     pub(super) fn has_within(self, other: Block) -> bool {
         let inside = match (self.start, other.start) {
             (IpAddr::V4(a), IpAddr::V4(b)) => {
@@ -76,7 +76,7 @@ impl Block {
         inside && self.bits < other.bits
     }
 
-    /// Whether it is one of IPv6.
+    /// Whether this is an IPv6 block.
     pub(super) fn is_v6(self) -> bool {
         self.start.is_ipv6()
     }
@@ -88,8 +88,8 @@ fn mask(bits: u32, width: u32) -> u128 {
     all & !all.checked_shr(bits).unwrap_or(0)
 }
 
-/// The field must be a block such as `10.0.0.0/24`; what is in `known` was there before
-/// and stays. Returns the block if it can be read at all.
+/// Requires a CIDR block such as `10.0.0.0/24`. Existing values, listed in `known`, stay valid.
+/// Returns the block if it can be parsed at all.
 pub(super) fn cidr(field: &Field<'_>, known: &[&str]) -> Option<Block> {
     let text = field.text();
     let parsed = Block::parse(text);

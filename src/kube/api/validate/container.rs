@@ -1,5 +1,4 @@
-//! Containers of a Pod: those that run, those that run first, and those that are
-//! added for debugging.
+//! Validation of regular, init and ephemeral containers.
 
 use std::collections::HashSet;
 
@@ -12,7 +11,7 @@ use super::probe::{lifecycle, probes};
 use super::{env, mount, resources, security};
 use crate::object::{flag, list, text};
 
-/// What the rules of containers need to know of their Pod.
+/// The Pod context that container rules need.
 pub(super) struct Pod<'a> {
     /// The Pod's spec.
     pub(super) spec: &'a Value,
@@ -70,7 +69,7 @@ pub(super) fn containers(spec: &Field<'_>, pod: &Pod<'_>) {
     }
 }
 
-/// What holds for all kinds of containers.
+/// The rules for all kinds of container.
 fn common(container: &Field<'_>, pod: &Pod<'_>) {
     if container.at("name").required("") {
         container.at("name").format(dns_label);
@@ -88,7 +87,7 @@ fn common(container: &Field<'_>, pod: &Pod<'_>) {
     security::container(container, pod);
 }
 
-/// When an image is pulled.
+/// Checks an image pull policy.
 pub(super) fn pull_policy(policy: &Field<'_>) {
     if policy.required("") {
         policy.one_of(&["Always", "IfNotPresent", "Never"]);
@@ -124,7 +123,7 @@ fn ports(container: &Field<'_>) {
     }
 }
 
-/// No two containers may want the same port of the node.
+/// Host ports must be unique across containers.
 fn host_ports(containers: &[Field<'_>]) {
     let mut taken = HashSet::new();
     for container in containers {
@@ -166,7 +165,7 @@ fn resize_policy(container: &Field<'_>, pod: &Pod<'_>) {
     }
 }
 
-/// A container that `kubectl debug` adds.
+/// Checks an ephemeral container.
 fn debugging<'a>(container: &Field<'a>, pod: &Pod<'_>, names: &mut HashSet<&'a str>) {
     const NOT: &str = "cannot be set for an Ephemeral Container";
     common(container, pod);
@@ -213,8 +212,7 @@ pub(super) fn untrimmed_image(container: &Field<'_>) {
     }
 }
 
-/// With `hostNetwork` a port is one of the node. A template (not a `pod`) may leave that
-/// to the server.
+/// With `hostNetwork`, host ports must equal container ports. A template may leave them unset.
 pub(super) fn host_network(spec: &Field<'_>, pod: bool) {
     if !flag(spec.value, "hostNetwork") {
         return;

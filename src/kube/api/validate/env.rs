@@ -1,4 +1,4 @@
-//! Environment variables and the fields of a Pod that they and volumes can have.
+//! Validation of environment variables and downward API references.
 
 use serde_json::Value;
 
@@ -136,7 +136,7 @@ pub(super) fn field_ref(reference: &Field<'_>, allowed: &[&str]) {
     }
 }
 
-/// What a container requests or may use at most. In a volume it must say which one.
+/// Checks a `resourceFieldRef`. In a volume it must name the container.
 pub(super) fn resource_ref(reference: &Field<'_>, volume: bool) {
     const RESOURCES: [&str; 6] = [
         "limits.cpu",

@@ -1,5 +1,5 @@
-//! What a text may look like, beyond the names and labels that every object has.
-//! Each function returns all that is wrong. (`apimachinery/pkg/util/validation`, 0.37.)
+//! String formats other than names and labels. Each check returns all problems.
+//! (`apimachinery/pkg/util/validation`, 0.37.)
 
 use super::dns_subdomain;
 
@@ -34,12 +34,12 @@ pub(super) fn wildcard_host(host: &str) -> Option<String> {
     (!good).then(|| "a wildcard DNS-1123 subdomain must start with '*.', followed by a valid DNS subdomain, which must consist of lower case alphanumeric characters, '-' or '.' and end with an alphanumeric character (e.g. '*.example.com', regex used for validation is '\\*\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*')".to_string())
 }
 
-/// The number of a text such as `25%`; none if it is no such text.
+/// Parses a percentage such as `25%`.
 pub(super) fn percent(text: &str) -> Option<u64> {
     let digits = text.strip_suffix('%')?;
     let plain = !digits.is_empty() && digits.bytes().all(|b| b.is_ascii_digit());
     plain.then(|| digits.parse().unwrap_or(u64::MAX))
 }
 
-/// Why a text that should be a percentage is none.
+/// The error for an invalid percentage.
 pub(super) const NO_PERCENT: &str = "a valid percent string must be a numeric string followed by an ending '%' (e.g. '1%',  or '93%', regex used for validation is '[0-9]+%')";

@@ -1,4 +1,4 @@
-//! Where a container has its volumes: as folders and as block devices.
+//! Validation of a container's volume mounts and block devices.
 
 use std::collections::HashSet;
 

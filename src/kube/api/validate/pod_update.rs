@@ -1,4 +1,4 @@
-//! What may change in a Pod that exists.
+//! Validation of Pod updates.
 
 use serde_json::{Value, json};
 
@@ -8,7 +8,7 @@ use crate::object::{at, int, list, remove, set, text};
 
 const FEW: &str = "pod updates may not change fields other than `spec.containers[*].image`,`spec.initContainers[*].image`,`spec.activeDeadlineSeconds`,`spec.tolerations` (only additions to existing tolerations),`spec.terminationGracePeriodSeconds` (allow it to be set to 1 if it was previously negative)";
 
-/// Checks a Pod beside the stored one.
+/// Checks an update against the stored Pod.
 pub(super) fn update(pod: &Field<'_>, old: &Value) {
     let spec = pod.at("spec");
     for group in ["containers", "initContainers"] {
@@ -66,7 +66,7 @@ fn tolerations(spec: &Field<'_>, old: &Value) {
     }
 }
 
-/// The new spec with the old values of all that may change.
+/// The new spec with all mutable fields reset to their old values.
 fn with_changes_undone(spec: &Field<'_>, old: &Value) -> Value {
     let mut munged = spec.value.clone();
     let mut undo = |field: &str| match at(old, field) {
@@ -100,7 +100,7 @@ fn with_changes_undone(spec: &Field<'_>, old: &Value) -> Value {
     munged
 }
 
-/// While a Pod waits at a gate, it may become choosier about its node.
+/// A Pod with scheduling gates may tighten its node constraints.
 fn gated(spec: &Field<'_>, old: &Value, undo: &mut impl FnMut(&str)) {
     const TERMS: &str = "requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms";
     let selector = spec.at("nodeSelector");

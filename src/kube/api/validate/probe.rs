@@ -1,4 +1,4 @@
-//! Probes, and what runs after the start and before the end of a container.
+//! Validation of probes and lifecycle hooks.
 
 use super::container::Pod;
 use super::field::Field;

@@ -1,4 +1,4 @@
-//! What containers request and may use at most.
+//! Validation of resource requests and limits.
 
 use serde_json::Value;
 
@@ -14,7 +14,7 @@ pub(super) fn container(resources: &Field<'_>, pod: &Value) {
     claims(resources, pod);
 }
 
-/// Checks the claims of devices in a Pod's spec.
+/// Checks a Pod's `resourceClaims`.
 pub(super) fn device_claims(spec: &Field<'_>) {
     let mut names = Vec::new();
     for claim in spec.items("resourceClaims") {
@@ -103,17 +103,17 @@ fn requirements(resources: &Field<'_>, name_rules: impl Fn(&str, &Field<'_>)) {
     }
 }
 
-/// Whether it is memory in large pages.
+/// Whether this is a huge pages resource.
 pub(super) fn is_huge(name: &str) -> bool {
     name.starts_with("hugepages-")
 }
 
-/// Whether it is a resource of Kubernetes itself.
+/// Whether this is a native resource rather than an extended one.
 pub(super) fn is_native(name: &str) -> bool {
     !name.contains('/') || name.contains("kubernetes.io/")
 }
 
-/// Checks the name of any resource. Returns whether it is all right.
+/// Checks the name of any resource. Returns whether it is valid.
 pub(super) fn resource_name(name: &str, amount: &Field<'_>) -> bool {
     const STANDARD: [&str; 20] = [
         "cpu",
@@ -191,7 +191,7 @@ fn amount(name: &str, amount: &Field<'_>) {
     }
 }
 
-/// Claims of devices must be those of the Pod.
+/// A container's claims must refer to the Pod's `resourceClaims`.
 fn claims(resources: &Field<'_>, pod: &Value) {
     let known: Vec<&str> = list(pod, "resourceClaims")
         .iter()

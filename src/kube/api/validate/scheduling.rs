@@ -1,4 +1,4 @@
-//! What a Pod says of the nodes that it may run on.
+//! Validation of a Pod's scheduling constraints.
 
 use std::collections::HashSet;
 
@@ -147,7 +147,7 @@ fn pod_term(term: &Field<'_>) {
     key.format(qualified_name);
 }
 
-/// Keys of labels whose values are those of the new Pod.
+/// Checks `matchLabelKeys` and `mismatchLabelKeys`.
 fn label_keys(term: &Field<'_>) {
     let selector = at(term.value, "labelSelector");
     for field in ["matchLabelKeys", "mismatchLabelKeys"] {
@@ -180,7 +180,7 @@ fn label_keys(term: &Field<'_>) {
     }
 }
 
-/// Checks how the Pods are spread.
+/// Checks the topology spread constraints.
 pub(super) fn spread(spec: &Field<'_>) {
     const ACTIONS: [&str; 2] = ["DoNotSchedule", "ScheduleAnyway"];
     let constraints = list(spec.value, "topologySpreadConstraints");
@@ -229,7 +229,7 @@ fn positive(field: &Field<'_>, number: i64) {
     }
 }
 
-/// Checks what a Pod waits for before it is scheduled.
+/// Checks the scheduling gates.
 pub(super) fn gates(spec: &Field<'_>) {
     let mut seen = HashSet::new();
     for gate in spec.items("schedulingGates") {

@@ -6,7 +6,7 @@ use super::internal;
 use super::names::descending_path;
 use crate::object::{at, flag};
 
-/// The highest number of a user or group.
+/// The maximum user or group ID.
 const IDS: i64 = i32::MAX as i64;
 
 /// Checks the `securityContext` of a container.

@@ -1,14 +1,13 @@
-//! The difference of two texts as lines with `+` and `-`, with the choices of Python's
-//! `difflib`, which the reference's library follows.
+//! Unified diffs that match Python's `difflib`, which Kubernetes' diff library follows.
 
 use std::collections::HashMap;
 use std::fmt::Write as _;
 use std::ops::Range;
 
-/// Lines before and after a change.
+/// Lines of context around a change.
 const CONTEXT: usize = 3;
 
-/// A piece of both texts: the same in both, or one in the place of the other.
+/// A pair of ranges that are either equal or replace each other.
 #[derive(Clone)]
 struct Piece {
     same: bool,
@@ -46,7 +45,7 @@ pub(super) fn diff(old: &str, new: &str) -> String {
     out
 }
 
-/// Where lines are: the first, and how many unless it is one.
+/// Formats a hunk's range: the first line, and the count unless it is one.
 fn place(start: usize, end: usize) -> String {
     match end - start {
         0 => format!("{start},0"),
@@ -60,7 +59,7 @@ fn pieces(old: &[&str], new: &[&str]) -> Vec<Piece> {
     for (index, line) in new.iter().enumerate() {
         places.entry(line).or_default().push(index);
     }
-    // Lines that are everywhere say little of what belongs together.
+    // Ignore very common lines, like difflib's "autojunk" heuristic.
     if new.len() >= 200 {
         places.retain(|_, places| places.len() <= new.len() / 100 + 1);
     }
@@ -138,7 +137,7 @@ fn matches(
     );
 }
 
-/// Changes with the lines around them; those that are near each other together.
+/// Groups nearby changes and their context into hunks.
 fn groups(pieces: Vec<Piece>) -> Vec<Vec<Piece>> {
     let last = pieces.len().saturating_sub(1);
     if pieces.iter().all(|piece| piece.same) {

@@ -1,4 +1,4 @@
-//! Volumes of Pods and what each kind of them needs.
+//! Validation of Pod volumes.
 
 use serde_json::Value;
 
@@ -118,7 +118,7 @@ fn empty_dir(dir: &Field<'_>) {
     }
 }
 
-/// A folder or file of the node.
+/// Checks a `hostPath` volume.
 pub(super) fn host_path(host: &Field<'_>) {
     if host.at("path").required("") {
         host.at("path").format(no_backsteps);
@@ -159,7 +159,7 @@ fn key_to_path(item: &Field<'_>) {
     mode(&item.at("mode"));
 }
 
-/// A file with a field of the Pod. Errors name `parent`, as in the reference.
+/// Checks a downward API file. Errors are reported at `parent`, as in Kubernetes.
 fn downward(file: &Field<'_>, parent: &Field<'_>) {
     const FIELDS: [&str; 5] = [
         "metadata.annotations",
@@ -188,7 +188,7 @@ fn downward(file: &Field<'_>, parent: &Field<'_>) {
     mode(&file.at("mode"));
 }
 
-/// Several sources in one folder: no two may have the same path.
+/// Checks a projected volume, whose paths must be unique.
 fn projected(volume: &Field<'_>) {
     mode(&volume.at("defaultMode"));
     let mut paths: Vec<&str> = Vec::new();
@@ -273,7 +273,7 @@ fn csi(volume: &Field<'_>) {
     }
 }
 
-/// A claim that lives as long as its Pod.
+/// Checks a generic ephemeral volume.
 fn ephemeral(volume: &Field<'_>) {
     let template = volume.at("volumeClaimTemplate");
     if !template.is_set() {

@@ -1,4 +1,4 @@
-//! Values of flags, and names that the kubeconfig and the server know.
+//! Completion of flag values, and of names from the kubeconfig and the server.
 
 use crate::cx::Cx;
 use crate::error::Outcome;
@@ -9,7 +9,7 @@ use go::completion::{Answer, Directive};
 use kube_api::kubeconfig::Section;
 use kube_api::object::{list, text};
 
-/// What `get` prints.
+/// The output formats of `get`.
 const FORMATS: [&str; 13] = [
     "json",
     "yaml",
@@ -26,7 +26,7 @@ const FORMATS: [&str; 13] = [
     "wide",
 ];
 
-/// What may stand as the value of a flag that begins with `typed`.
+/// Completions for a flag's value, given the prefix `typed`.
 pub async fn of(cx: &Cx, flag: &str, typed: &str) -> Answer {
     match flag {
         "namespace" => Answer::words(objects(cx, "namespaces", typed).await, Directive::NoFiles),
@@ -64,8 +64,8 @@ pub fn entries(cx: &Cx, section: Section, start: &str) -> Answer {
     Answer::words(names, Directive::NoFiles)
 }
 
-/// Names of the objects of some types (`pods,svc`, `all`) in the namespace in force,
-/// whatever the command's selectors say; none if the server does not tell them.
+/// The names of objects of the given types (`pods,svc`, `all`) in the current namespace, ignoring
+/// selectors. Empty if the request fails.
 pub async fn objects(cx: &Cx, types: &str, start: &str) -> Vec<String> {
     let names: Outcome<Vec<String>> = async {
         let mut names = Vec::new();

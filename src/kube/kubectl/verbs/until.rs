@@ -1,4 +1,4 @@
-//! Waiting for an object to become something, by watching it.
+//! Watches an object until it meets a condition.
 
 use crate::cx::Cx;
 use crate::error::{Error, Outcome};
@@ -11,9 +11,9 @@ use tokio::time::Instant;
 
 /// What an observer says about an object's state.
 pub enum Verdict {
-    /// It is not there yet.
+    /// The condition isn't met yet.
     NotYet,
-    /// It is there.
+    /// The condition is met.
     Done,
 }
 
@@ -21,7 +21,7 @@ pub enum Verdict {
 /// state, `None` when the object does not exist.
 ///
 /// # Errors
-/// The server's, the observer's, or [`timed_out`].
+/// A request or the observer fails, or the wait ends with [`timed_out`].
 pub async fn object(
     cx: &Cx,
     item: &Item,
@@ -94,7 +94,7 @@ async fn follow(
     Ok(false)
 }
 
-/// Google's words for a wait that ran out of time.
+/// kubectl's timeout error.
 pub fn timed_out() -> Error {
     Error::Message("timed out waiting for the condition".to_owned())
 }

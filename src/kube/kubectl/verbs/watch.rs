@@ -9,7 +9,7 @@ use crate::print::tabwriter::TABLE;
 use kube_api::object::{list, text};
 use serde_json::{Value, json};
 
-/// Prints what is there, then every change.
+/// Prints the current objects, then every change.
 pub(super) async fn run(cx: &Cx, format: &Format, queries: &[Query]) -> Outcome {
     let [query] = queries else {
         return fail("you may only specify a single resource type");

@@ -1,4 +1,4 @@
-//! ConfigMaps, Secrets, ServiceAccounts and requests for certificates.
+//! ConfigMaps, Secrets, ServiceAccounts and CertificateSigningRequests.
 
 use super::page::{Page, all_pairs};
 use crate::error::{Outcome, fail};

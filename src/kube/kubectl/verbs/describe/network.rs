@@ -1,4 +1,4 @@
-//! Ingresses and their classes, ranges of Services and their addresses.
+//! Ingresses, IngressClasses, ServiceCIDRs and IPAddresses.
 
 use super::page::{Page, date, joined, or};
 use super::service::{behind, slices};

@@ -190,7 +190,7 @@ fn pods(page: &mut Page, pods: &[Value], status: &Value) {
         );
         page.line(format_args!("  {resource}\t{requests}\t{limits}"));
     }
-    // Devices, which are counted.
+    // Extended resources, which are plain counts.
     for resource in others() {
         if resource == "pods" || resource.starts_with("hugepages-") || standard.contains(&resource)
         {

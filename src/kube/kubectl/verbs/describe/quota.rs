@@ -1,5 +1,4 @@
-//! Namespaces and what limits those who work in them: ResourceQuotas, LimitRanges,
-//! PriorityClasses.
+//! Namespaces, ResourceQuotas, LimitRanges and PriorityClasses.
 
 use super::all;
 use super::network::conditions;

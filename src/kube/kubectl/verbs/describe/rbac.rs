@@ -25,8 +25,7 @@ pub(super) fn role(page: &mut Page, object: &Value) {
     }
 }
 
-/// What may be done with one resource, or one thing that may be done with a URL.
-/// Empty texts are what a rule does not have.
+/// The verbs for one resource, or one verb for a URL. Unused fields are empty.
 #[derive(Default)]
 struct Rule<'a> {
     verbs: Vec<&'a str>,

@@ -1,4 +1,4 @@
-//! Services and what stands behind them: Endpoints, EndpointSlices.
+//! Services, Endpoints and EndpointSlices.
 
 use super::all;
 use super::container::host_port;
