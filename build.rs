@@ -1,4 +1,4 @@
-//! Says how the program is linked, and puts the standard labs into it.
+//! Sets linker flags and embeds the built-in labs.
 
 use std::{
     env, fs, io,
@@ -9,16 +9,15 @@ fn main() -> io::Result<()> {
     println!("cargo:rerun-if-changed=build.rs");
     let target = |what: &str| env::var(format!("CARGO_CFG_TARGET_{what}")).unwrap_or_default();
     if target("OS") == "linux" && target("ENV") == "gnu" {
-        // A position-independent program has some 97,000 addresses corrected whenever it
-        // starts, which is half of what a short command takes, and a third of its memory.
-        // Go's linker leaves its programs where they are, too.
+        // A position-independent executable applies about 97,000 relocations on every start: half
+        // the run time of a short command, and a third of its memory. Go doesn't build PIEs by
+        // default either.
         println!("cargo:rustc-link-arg-bins=-no-pie");
     }
     write_labs()
 }
 
-/// Writes a table of all files in `labs` as Rust's source: their paths, sorted, and the
-/// compiler reads the texts.
+/// Generates a table of all files in `labs`, sorted by path, with an `include_str!` for each.
 fn write_labs() -> io::Result<()> {
     println!("cargo:rerun-if-changed=labs");
     let folder = |name: &str| env::var_os(name).map(PathBuf::from).unwrap_or_default();
@@ -35,7 +34,7 @@ fn write_labs() -> io::Result<()> {
     fs::write(folder("OUT_DIR").join("labs.rs"), table)
 }
 
-/// All files below `dir` but hidden ones and what editors leave behind.
+/// Collects all files under `dir`, except hidden files and editor backups.
 fn find(dir: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
     for entry in fs::read_dir(dir)? {
         let path = entry?.path();

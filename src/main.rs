@@ -1,5 +1,5 @@
-//! The one program. By the name it is called by, or by its first word, it is an
-//! applet of a node (`etcd`, `kubectl`, …); else it is `kubedrill` with a verb.
+//! The multi-call binary. If its name or first argument is that of a node's tool (`etcd`,
+//! `kubectl`, …), it runs that applet; otherwise it runs a `kubedrill` command.
 #![forbid(unsafe_code)]
 
 use std::{
@@ -8,13 +8,13 @@ use std::{
     process::ExitCode,
 };
 
-/// Runs with the arguments, the applet's name first.
+/// An applet's entry point. The first argument is the applet's name.
 type Applet = fn(Vec<OsString>) -> ExitCode;
 
-/// What is in `labs`: paths below it, and texts.
+/// The files in `labs`: relative path and contents.
 const LABS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/labs.rs"));
 
-/// Every name that is not a verb of kubedrill.
+/// Looks up an applet by name.
 fn applet(name: &OsStr) -> Option<Applet> {
     Some(match name.to_str()? {
         "apt" | "apt-cache" | "apt-get" => depot::run_apt,
@@ -51,8 +51,8 @@ fn applet(name: &OsStr) -> Option<Applet> {
     })
 }
 
-/// As SIGPIPE ends a tool whose reader has seen enough (`systemctl status etcd | head -4`);
-/// the standard library's `println!` panics there.
+/// The exit status of a process killed by SIGPIPE, as in `systemctl status etcd | head -4`. Rust's
+/// `println!` would panic instead.
 const READER_IS_GONE: i32 = 128 + 13;
 
 fn end_quietly_without_a_reader() {
@@ -77,7 +77,7 @@ fn main() -> ExitCode {
         .and_then(Path::file_name)
         .map(OsStr::to_owned);
     if let Some(called) = called {
-        // In a node these are words of the lab; as verbs they name it.
+        // On a node, lab commands such as `check` are links to this binary.
         if called.to_str().is_some_and(cli::is_word) {
             args[0] = called;
             return cli::run_word(args);

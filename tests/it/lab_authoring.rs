@@ -19,14 +19,14 @@ fn a_new_lab_is_proven_as_it_is() {
     let mut verify = home.kubedrill(["verify", "--incomplete"]);
     let ended = run(verify.arg(&dir), "").expect(0);
     let says = |line: &str| assert!(ended.stdout.contains(line), "{ended:?}");
-    says("5 proofs hold, 0 do not");
-    says("1 of 1 incomplete solutions lose points; 0 more lack what is optional");
+    says("5 passed, 0 failed");
+    says("1 of 1 incomplete solutions lose points; 0 skipped as optional");
 
     // What exists is never written over.
     let again = run(home.kubedrill(["new"]).arg(&dir), "").expect(2);
-    assert!(again.stderr.contains("exists already"), "{again:?}");
+    assert!(again.stderr.contains("already exists"), "{again:?}");
     let ended = run(&mut home.kubedrill(["new", "labs/No Lab"]), "").expect(2);
-    assert!(ended.stderr.contains("names no lab"), "{ended:?}");
+    assert!(ended.stderr.contains("a lab's name must"), "{ended:?}");
 }
 
 #[test]
@@ -42,12 +42,12 @@ fn a_solution_that_does_more_than_is_graded_is_told() {
     let ended = run(verify.arg(&dir), "").expect(1);
     let says = |line: &str| assert!(ended.stdout.contains(line), "{ended:?}");
     says("without: kubectl create namespace unasked");
-    says("1 of 2 incomplete solutions lose points; 1 more lack what is optional");
+    says("1 of 2 incomplete solutions lose points; 1 skipped as optional");
     says("(nobody asked for it)");
     assert!(
         ended
             .stderr
-            .contains("no check notices that the command is left out"),
+            .contains("no check fails when this command is left out"),
         "{ended:?}"
     );
 }
@@ -71,7 +71,7 @@ const FLAWS: &[(&str, &str, &str)] = &[
         "lab::change",
     ),
     (
-        "review = \"\"\"\nWhat is worth knowing afterwards: why it worked, not how.\n\"\"\"\n",
+        "review = \"\"\"\nShown once the lab is solved. Explain why the solution works.\n\"\"\"\n",
         "",
         "no-review",
     ),

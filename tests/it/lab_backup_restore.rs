@@ -274,7 +274,7 @@ const SHELLS: &[(&[&str], &str, i32, &str)] = &[
         &["shell", "node7"],
         "hostname",
         2,
-        "there is no node `node7`; there are controlplane, node01",
+        "there is no node `node7`; choose from controlplane, node01",
     ),
     (
         &["shell", "--lab", "find-etcd"],
@@ -301,7 +301,7 @@ fn one_more_shell(home: &Home) {
 fn a_learner_in_a_terminal_sees_tasks_hints_and_grades() {
     let home = Home::new();
     let ended = run(&mut home.kubedrill(["shell"]), "").expect(2);
-    assert!(ended.stderr.contains("no lab runs"), "{ended:?}");
+    assert!(ended.stderr.contains("no lab is running"), "{ended:?}");
     let mut terminal = Running::on_a_terminal(&home, &["start", LAB, "--seed", "7"]);
     terminal.await_text("Ready after");
     one_more_shell(&home);

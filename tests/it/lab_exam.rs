@@ -114,11 +114,11 @@ fn an_interrupted_exam_goes_on_and_so_does_its_clock() {
     first.say(&format!("{SOLVE}next\ntouch /root/mark; echo here\n"));
     first.await_text("here\n");
     let busy = exam(&home, &[], "").expect(2);
-    assert!(busy.stderr.contains("runs already"), "{busy:?}");
+    assert!(busy.stderr.contains("is already running"), "{busy:?}");
     first.signal("TERM");
     let ended = first.wait();
     assert!(
-        ended.stderr.contains("`kubedrill exam trial` goes on"),
+        ended.stderr.contains("`kubedrill exam trial` resumes"),
         "{ended:?}"
     );
     home.await_quiet();
@@ -131,7 +131,10 @@ fn an_interrupted_exam_goes_on_and_so_does_its_clock() {
     );
     // Nobody is there to be asked, so nothing is thrown away.
     let refused = exam(&home, &[], "").expect(2);
-    assert!(refused.stderr.contains("--resume goes on"), "{refused:?}");
+    assert!(
+        refused.stderr.contains("--resume to continue"),
+        "{refused:?}"
+    );
     assert!(kept.exists());
 
     // As if half an hour had passed but for a moment in which to go on.
@@ -143,7 +146,7 @@ fn an_interrupted_exam_goes_on_and_so_does_its_clock() {
     };
     late("2020-01-01T00:00:00Z");
     let ended = exam(&home, &["--resume"], "echo not read\n").expect(0);
-    assert!(ended.stderr.contains("The time is up."), "{ended:?}");
+    assert!(ended.stderr.contains("Time is up."), "{ended:?}");
     assert!(!ended.stderr.contains("not read\n"), "{ended:?}");
     let paper = grade(&ended);
     assert_eq!(paper["earned_hundredths"], 7000);
@@ -152,7 +155,7 @@ fn an_interrupted_exam_goes_on_and_so_does_its_clock() {
     assert!(paper["items"][1]["report"].is_object(), "{ended:?}");
     assert!(!kept.exists());
     let none = exam(&home, &["--resume"], "").expect(2);
-    assert!(none.stderr.contains("was not begun"), "{none:?}");
+    assert!(none.stderr.contains("has not been started"), "{none:?}");
     let mut never = home.kubedrill(["exam", "mixed", "--report"]);
     let never = run(&mut never, "").expect(2);
     assert!(never.stderr.contains("there is no report"), "{never:?}");
@@ -171,8 +174,8 @@ fn one_goes_to_an_open_lab_and_sees_them_all() {
     let overview = [" 70 %  skipped", " 30 %  here"];
     let told = [
         "first mark\n",
-        "that is this lab",
-        "lab 1 is done with",
+        "you are already in that lab",
+        "you finished lab 1",
         "no other lab",
     ];
     for line in overview.iter().chain(&told) {
@@ -191,7 +194,7 @@ fn the_words_lead_on_at_a_terminal() {
     sitting.await_text("Lab 1 of 2, 70 % of the exam. 30 minutes left.");
     sitting.await_text("root@");
     sitting.say("finish\n");
-    sitting.await_text("1 lab was not begun, 30 minutes are left. End the exam? [y/N]");
+    sitting.await_text("1 lab was not started, 30 minutes are left. End the exam? [y/N]");
     sitting.say("kubectl get pods\n");
     sitting.await_text("Please answer n (no) or y (yes).");
     sitting.say("\n");
@@ -205,16 +208,16 @@ fn the_words_lead_on_at_a_terminal() {
     assert!(more.stdout.starts_with("controlplane\n"), "{more:?}");
     // Whoever leaves the shell may come back.
     sitting.say("exit\n");
-    sitting.await_text("goes on with this lab");
+    sitting.await_text("resumes this lab");
     assert_eq!(sitting.wait().status, 1);
     home.await_quiet();
     let mut sitting = Running::on_a_terminal(&home, &["exam", &path]);
-    sitting.await_text("[G/b]");
+    sitting.await_text("[R/s]");
     sitting.say("\n");
     sitting.await_text("Lab 2 of 2");
     // Nothing is open but this lab, so nothing is asked.
     sitting.say("finish\n");
-    sitting.await_text("Not passed: 0 of 100 %, 66 are needed");
+    sitting.await_text("Not passed: 0 of 100 %, pass mark 66 %");
     let ended = sitting.wait();
     assert_eq!(ended.status, 1);
     assert!(
@@ -227,7 +230,7 @@ fn the_words_lead_on_at_a_terminal() {
     assert!(file.pop() && file.pop());
     let mut start = home.kubedrill(["start", "--discard"]);
     let ended = run(start.arg(file.join("one")), "next\n").expect(1);
-    assert!(ended.stderr.contains("is a word of exams"), "{ended:?}");
+    assert!(ended.stderr.contains("works only in an exam"), "{ended:?}");
 }
 
 #[test]
@@ -246,13 +249,13 @@ fn a_lab_that_does_not_start_leaves_one_in_the_exam() {
     sitting.await_text("root@");
     // Other terminals hear of the exam, too.
     let check = run(&mut home.kubedrill(["check"]), "").expect(2);
-    assert!(check.stderr.contains("graded at its end"), "{check:?}");
+    assert!(check.stderr.contains("graded at the end"), "{check:?}");
     sitting.say("next\n");
     sitting.await_text("for good");
     sitting.say("y\n");
     sitting.await_text("[t]ry again, or [f]inish the exam? [T/f]");
     sitting.say("f\n");
-    sitting.await_text("Not passed: 0 of 100 %, 66 are needed");
+    sitting.await_text("Not passed: 0 of 100 %, pass mark 66 %");
     assert_eq!(sitting.wait().status, 1);
     home.await_quiet();
 }
@@ -271,9 +274,9 @@ fn on_a_node_kubedrill_does_its_words_and_says_where_the_others_are() {
     let ended = run(&mut start, script).expect(1);
     for text in [
         "Back up and restore etcd",
-        "Hints, `hint TASK`",
+        "`hint TASK` shows the next hint",
         "\n2\n",
-        "This is a node of the lab. Its words are `task`, `hint` and `check`",
+        "This is a node of the lab. Here you can use `task`, `hint` and `check`",
         "graded 1\n",
         "etcdctl version: 3.5",
         "hints 0\n",
@@ -281,9 +284,9 @@ fn on_a_node_kubedrill_does_its_words_and_says_where_the_others_are() {
         assert!(ended.stdout.contains(text), "{text:?}: {ended:?}");
     }
     for text in [
-        "there is no `kubedrill chek` here; did you mean `check`?",
-        "there is no `kubedrill list` here\n",
-        "in another terminal of your own machine",
+        "`kubedrill chek` is not available here; did you mean `check`?",
+        "`kubedrill list` is not available here\n",
+        "in another terminal on your own machine",
     ] {
         assert!(ended.stderr.contains(text), "{text:?}: {ended:?}");
     }
@@ -328,18 +331,12 @@ fn a_pack_is_proven() {
     let home = Home::new();
     let file = pack(&home);
     let ended = run(home.kubedrill(["verify"]).arg(&file), "").expect(0);
-    assert!(
-        ended.stdout.contains("2 proofs hold, 0 do not"),
-        "{ended:?}"
-    );
+    assert!(ended.stdout.contains("2 passed, 0 failed"), "{ended:?}");
     // A lab that nobody can solve is found.
     let solution = home.path().join("labs/two/solutions/create.sh");
     fs::write(solution, "true\n").expect("written");
     let ended = run(home.kubedrill(["verify"]).arg(&file), "").expect(1);
-    assert!(
-        ended.stderr.contains("`two` comes to 0 of its 30 %"),
-        "{ended:?}"
-    );
+    assert!(ended.stderr.contains("`two` earned 0 of 30 %"), "{ended:?}");
 }
 
 #[test]

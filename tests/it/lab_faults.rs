@@ -95,10 +95,7 @@ says = "found"
     fs::write(dir.join("line.sh"), mend).expect("written");
     fs::write(dir.join("mend.sh"), format!("{mend}{free}")).expect("written");
     let ended = run(home.kubedrill(["verify"]).arg(&dir), "").expect(0);
-    assert!(
-        ended.stdout.contains("3 proofs hold, 0 do not"),
-        "{ended:?}"
-    );
+    assert!(ended.stdout.contains("3 passed, 0 failed"), "{ended:?}");
 }
 
 /// What the lab says beside the cluster, and why it is not let in.
@@ -136,7 +133,7 @@ fn a_fault_that_cannot_come_about_is_told() {
         assert!(
             ended
                 .stderr
-                .contains("fault 1 of the lab on controlplane: ")
+                .contains("could not inject fault 1 on controlplane: ")
                 && ended.stderr.contains(said),
             "{ended:?}"
         );

@@ -32,7 +32,7 @@ fn expect_order(home: &Home, must_resume: bool) {
         "interrupted" => {
             let mut resume = home.kubedrill(["start", LAB, "--resume"]);
             let ended = run(&mut resume, "hostname");
-            let refused = ended.stderr.contains("never came to its start");
+            let refused = ended.stderr.contains("never finished starting");
             if must_resume || !refused {
                 assert!(ended.stdout.starts_with("controlplane\n"), "{ended:?}");
                 ended.expect(1);
@@ -69,7 +69,7 @@ fn interrupted_while_it_is_prepared() {
             let ended = start.wait();
             assert!(ended.status > 128, "{signal} after {millis} ms: {ended:?}");
             expect_clean(&home, &before);
-            if signal != "KILL" && !ended.stderr.contains("goes on") {
+            if signal != "KILL" && !ended.stderr.contains("resumes the lab") {
                 assert_eq!(home.state(), "", "{signal} after {millis} ms: {ended:?}");
             }
             expect_order(&home, false);
@@ -95,7 +95,7 @@ fn interrupted_while_the_learner_works() {
         expect_clean(&home, &before);
         assert_eq!(home.state(), "interrupted", "{signal}");
         let check = run(&mut home.kubedrill(["check", LAB]), "").expect(2);
-        assert!(check.stderr.contains("does not run"), "{check:?}");
+        assert!(check.stderr.contains("is not running"), "{check:?}");
 
         let mut resume = home.kubedrill(["start", LAB, "--resume"]);
         let ask = "kubectl get configmap kept --output=jsonpath={.data.by}; echo";
@@ -194,11 +194,11 @@ fn whoever_waits_for_a_grade_is_told_and_led_on() {
     let mut terminal = Running::on_a_terminal(&home, &args);
     terminal.await_text("root@");
     // Nobody is at a file, or behind a pipe.
-    terminal.say("check >/root/grade 2>&1; grep -c looking: /root/grade\n");
+    terminal.say("check >/root/grade 2>&1; grep -c checking: /root/grade\n");
     terminal.await_text("\r\n0\r\n");
-    assert!(!terminal.so_far().contains("looking: etcd"));
+    assert!(!terminal.so_far().contains("checking: etcd"));
     terminal.say("check\n");
-    terminal.await_text("looking: etcd answers at http://192.168.10.171:2379 … 1 s");
+    terminal.await_text("checking: etcd answers at http://192.168.10.171:2379 … 1 s");
     terminal.await_text("Not yet: 0 of 6 points");
     terminal.say(
         "url=http://192.168.10.171:2379; etcd --name solo --data-dir /var/lib/etcd \
@@ -208,7 +208,7 @@ fn whoever_waits_for_a_grade_is_told_and_led_on() {
     terminal.await_text("Solved: 6 of 6 points");
     terminal.await_text("Next: `kubedrill start apiserver-wont-start`.");
     terminal.say("exit\n");
-    terminal.await_text("Graded as at your last `check`.");
+    terminal.await_text("No change since your last `check`.");
     assert_eq!(terminal.wait().status, 0);
     let listed = run(&mut home.kubedrill(["list"]), "").expect(0);
     let row = listed.stdout.lines().find(|line| line.starts_with(lab));

@@ -67,8 +67,8 @@ fn labs_that_are_not_there() {
             ["start", "void"],
             "there is no lab `void`; `kubedrill list` shows",
         ),
-        (["start", "./nothere"], "there is no folder ./nothere"),
-        (["start", "./void"], "the folder ./void has no lab.toml"),
+        (["start", "./nothere"], "no such directory: ./nothere"),
+        (["start", "./void"], "the directory ./void has no lab.toml"),
         (
             ["start", "mixed"],
             "`mixed` is an exam, not a lab: `kubedrill exam mixed`",
@@ -80,7 +80,10 @@ fn labs_that_are_not_there() {
         (["star", "etcd-backup"], "Did you mean `kubedrill start`?"),
         (["start", "--resume"], "`kubedrill list` shows the labs."),
         (["exam", "--again"], "`kubedrill list` shows the exams."),
-        (["verify", "void"], "void holds no folder with a lab.toml"),
+        (
+            ["verify", "void"],
+            "void contains no directory with a lab.toml",
+        ),
         (
             ["stop", "etcd-backup-restore"],
             "the lab `etcd-backup-restore` has not been started",
@@ -110,12 +113,12 @@ fn what_else_is_typed_wrongly_is_told() {
         (
             vec!["start", lab, "--etcd", "/"],
             2,
-            "it is a directory; give the path of the program in it",
+            "is a directory; give the path of the executable",
         ),
         (
             vec!["verify", lab, "--kubectl", "/etc/passwd"],
             2,
-            "it is no program: nobody may execute it",
+            "not an executable file",
         ),
         (
             vec![

@@ -85,13 +85,13 @@ fn a_small_terminal_shows_the_task_and_the_result() {
     terminal.say("check\n");
     terminal.await_text(" 1  config  0 of 2  not yet");
     terminal.await_text("Not yet: 0 of 2 points");
-    terminal.await_text("`check TASK` looks at one task, `hint config` helps.");
+    terminal.await_text("`check TASK` shows one task in full, `hint config` gives a hint.");
     terminal.say("check 1; task config; task confg\n");
     // The whole task, and not the summary's line.
     terminal.await_text("(0 of 2)");
     terminal.await_text("there is no task `confg`; did you mean `config`?");
     terminal.say("task review\n");
-    terminal.await_text("the review is for those who have solved the lab");
+    terminal.await_text("the review is available once `check` shows");
     // Tab completes a task's id.
     terminal.say("hint con\t\n");
     terminal.await_text("Hint 1 of 3 for config");
@@ -104,10 +104,10 @@ fn a_small_terminal_shows_the_task_and_the_result() {
     assert_eq!(ended.status, 0, "{ended:?}");
     // From the host, a word alone is a task, or a lab.
     let refused = run(&mut home.kubedrill(["check", "config"]), "").expect(2);
-    assert!(refused.stderr.contains("no lab runs"), "{refused:?}");
+    assert!(refused.stderr.contains("no lab is running"), "{refused:?}");
     let refused = run(&mut home.kubedrill(["check", "small"]), "").expect(2);
     assert!(
-        refused.stderr.contains("the lab `small` does not run"),
+        refused.stderr.contains("the lab `small` is not running"),
         "{refused:?}"
     );
     home.await_quiet();
@@ -124,7 +124,7 @@ fn a_setup_that_waits_for_ever_is_ended_and_named() {
     fs::write(&file, text.replacen("[[task]]\n", endless, 1)).expect("written");
     let mut verify = home.kubedrill(["verify", "--only", "untouched"]);
     let ended = run(verify.arg(&lab), "").expect(1);
-    let words = "step 2 of 2 of the lab's setup did not end on controlplane within 1 s";
+    let words = "step 2 of 2 of the lab's setup timed out on controlplane after 1 s";
     assert!(ended.stderr.contains(words), "{ended:?}");
     assert!(ended.stderr.contains("waiting\n"), "{ended:?}");
     home.await_quiet();
@@ -146,7 +146,7 @@ fn a_script_with_windows_line_ends_is_graded_as_it_is_meant() {
     let graded: Value = serde_json::from_str(&ended.stdout).expect("JSON");
     let output = graded[0]["output"].as_str().expect("a text");
     assert!(
-        output.contains("Windows line ends") && output.contains("\ndone\n"),
+        output.contains("Windows line endings") && output.contains("\ndone\n"),
         "{output}"
     );
     home.await_quiet();

@@ -27,7 +27,7 @@ const SUBMISSIONS: &[(&str, &str, u64, &str)] = &[
         "fills",
         "exec head -c 900M /dev/zero >/opt/fill",
         0,
-        "files took more than 400 MiB",
+        "files used more than 400 MiB",
     ),
     (
         "hungry",
@@ -131,7 +131,7 @@ fn every_submission_is_graded_and_nothing_is_left() {
     let second = run(&mut grade, "");
     let again: serde_json::Value = serde_json::from_str(&second.stdout).expect("JSON");
     assert_eq!(again[0], graded[0]);
-    assert!(second.stderr.contains("right.sh: taken from"), "{second:?}");
+    assert!(second.stderr.contains("right.sh: reusing"), "{second:?}");
 }
 
 /// What runs in a node has no terminal, and so none into which it could write or type.
@@ -165,7 +165,7 @@ fn what_could_not_be_looked_at_has_a_status_of_its_own() {
     fs::write(home.path().join("dark.sh"), script).expect("written");
     let mut grade = home.kubedrill(["grade", "--submission", "dark.sh"]);
     let ended = run(grade.arg(&lab), "").expect(3);
-    assert!(ended.stdout.contains("could not look"), "{ended:?}");
+    assert!(ended.stdout.contains("could not check"), "{ended:?}");
     assert!(!ended.stdout.contains("failed"), "{ended:?}");
 }
 

@@ -42,7 +42,7 @@ fn the_program_alone_has_every_lab_and_exam() {
     let labs = names(&labs(), "lab.toml");
     assert!(labs.iter().any(|lab| lab == LAB));
     for name in labs.iter().map(String::as_str).chain(["etcd", "mixed"]) {
-        assert!(!title(name).to_string().contains("mistakes"), "{name}");
+        assert!(!title(name).to_string().contains("(errors in"), "{name}");
     }
     // The order of the labs is there, too: each stands below a heading.
     let shown = run(&mut alone(&home, &["list"]), "").expect(0).stdout;
@@ -57,7 +57,7 @@ fn the_program_alone_starts_and_proves_labs() {
     run(&mut alone(&home, &start), &script.expect("a solution")).expect(0);
     let verify = ["verify", "labs/etcd-health", "--only", "untouched"];
     let proven = run(&mut alone(&home, &verify), "").expect(0);
-    assert!(proven.stdout.contains("1 proof holds"), "{proven:?}");
+    assert!(proven.stdout.contains("1 passed, 0 failed"), "{proven:?}");
 }
 
 #[test]

@@ -31,7 +31,7 @@ fn what_the_machine_lacks_is_named_before_a_lab_starts() {
     for (trouble, named) in [
         (
             "mount -t tmpfs -o size=4m tmpfs $home",
-            "MiB left, and the lab needs",
+            "MiB left, but the lab needs",
         ),
         (
             "mount -t tmpfs -o nr_inodes=50 tmpfs $home",
@@ -40,9 +40,9 @@ fn what_the_machine_lacks_is_named_before_a_lab_starts() {
         ("mount -t tmpfs -o noexec tmpfs $home", "mounted `noexec`"),
         (
             "mount -t tmpfs -o ro tmpfs $home",
-            "can't write (read-only file system)",
+            "not writable (read-only file system)",
         ),
-        ("KUBEDRILL_HOME=/proc/1", "can't write"),
+        ("KUBEDRILL_HOME=/proc/1", "not writable"),
         (
             "echo 0 >/proc/sys/user/max_user_namespaces",
             "sysctl -w user.max_user_namespaces",
@@ -61,7 +61,7 @@ fn what_the_machine_lacks_is_named_before_a_lab_starts() {
 fn temporary_folders_that_nobody_can_write_are_named() {
     let trouble = "mount -t tmpfs -o ro tmpfs /tmp; export TMPDIR=/tmp";
     let ended = after(trouble, &["verify", "etcd-health"], "").expect(HOST);
-    assert!(ended.stderr.contains("with TMPDIR"), "{ended:?}");
+    assert!(ended.stderr.contains("set TMPDIR"), "{ended:?}");
 }
 
 #[test]
@@ -73,7 +73,7 @@ fn a_disk_that_fills_up_is_no_wrong_answer() {
     );
     let ended = ended.expect(HOST);
     assert!(
-        ended.stderr.contains("is full, and nodes can't write"),
+        ended.stderr.contains("is full, so the nodes can't write"),
         "{ended:?}"
     );
     assert!(!ended.stdout.contains("points"), "{ended:?}");

@@ -9,19 +9,18 @@ use clap::{
 
 use crate::limits::Limits;
 
-/// Hands-on practice for the CKA and for anyone who must run etcd: a real cluster in
-/// about a second, a root shell on it, and a grade for what you made of it.
+/// Hands-on practice for the CKA exam, and for anyone who runs etcd: boots a cluster in about a
+/// second, gives you a root shell on it, and grades the result.
 #[derive(Debug, Parser)]
 #[command(
     name = "kubedrill",
     version,
-    after_help = "Exit status: 0 done or solved, 1 not solved, 2 wrong usage or a mistake in a \
-                  lab file, 3 the grader could not look, 4 this host can't run labs, 5 kubedrill \
-                  itself failed.",
+    after_help = "Exit status: 0 done or solved, 1 not solved, 2 wrong usage or an error in a \
+         lab file, 3 could not check, 4 this machine can't run labs, 5 internal error.",
     args_conflicts_with_subcommands = true
 )]
 pub struct Args {
-    /// Without one: where you stand, and what to do next
+    /// Without a command: show your progress and what to do next
     #[command(subcommand)]
     pub verb: Option<Verb>,
     /// Output format
@@ -33,35 +32,35 @@ pub struct Args {
 pub enum Verb {
     /// Start a lab and open a root shell on its first node
     Start(Start),
-    /// Sit an exam: the labs of a pack under one clock, graded at the end
+    /// Take an exam: several labs against the clock, graded at the end
     Exam(Exam),
-    /// Open one more root shell on a node of a running lab
+    /// Open another root shell on a node of a running lab
     Shell(Shell),
     /// Show the tasks of a running lab, or one of them
     Task(Task),
-    /// Grade a running lab as it is now, or look at one task
+    /// Grade a running lab, or one of its tasks
     Check(Check),
-    /// Take the next hint for a task
+    /// Show the next hint for a task
     Hint(Hint),
-    /// Begin a running lab again, with the same values
+    /// Start a running lab over, with the same values
     Reset(Which),
-    /// End a lab and remove everything of it
+    /// Stop a lab and delete its files
     Stop(Which),
-    /// Show the labs and which of them run
+    /// List all labs and exams with your results
     List(List),
-    /// Watch an accepted solution run step by step, then its grade
+    /// Watch a solution run step by step
     Play(Play),
-    /// Grade submissions: each is run in a lab of its own, within limits
+    /// Grade submitted scripts, each in its own cluster
     Grade(Grade),
-    /// Prove labs: untouched, every solution, every wrong turn
+    /// Test that labs grade their solutions and wrong turns correctly
     Verify(Verify),
-    /// Look for what an author would want to know of labs before anybody runs them
+    /// Check lab files for errors without running them
     Lint(Lint),
-    /// Print the JSON schema of a file that authors write, or of a grade
+    /// Print the JSON schema of a lab file, an exam pack or a report
     Schema(Schema),
-    /// Make a folder with a small lab that verifies, to begin from
+    /// Create a small working lab to start from
     New(New),
-    /// Say whether this host can run labs, and what to do if not
+    /// Check whether this machine can run labs
     Doctor,
     /// Measure start, check and verify on this machine
     Bench(Bench),
@@ -69,13 +68,13 @@ pub enum Verb {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Format {
-    /// For people
+    /// Human-readable
     Text,
-    /// For machines
+    /// Machine-readable
     Json,
 }
 
-/// What the error of the command line itself leaves unsaid.
+/// A suggestion to print after clap's own error, if there is one.
 pub fn advice(error: &clap::Error) -> Option<String> {
     match error.kind() {
         ErrorKind::InvalidSubcommand => {
@@ -107,7 +106,7 @@ pub fn advice(error: &clap::Error) -> Option<String> {
     }
 }
 
-/// Whether `word` is a verb of the command line.
+/// Whether `word` is one of kubedrill's commands.
 pub fn is_verb(word: &str) -> bool {
     Args::command().find_subcommand(word).is_some()
 }
@@ -119,57 +118,57 @@ fn name_and_value(text: &str) -> Result<(String, String), String> {
     }
 }
 
-/// A program that nodes can run, by its absolute path.
+/// Checks that `text` names an executable file and returns its absolute path.
 fn program(text: &str) -> Result<PathBuf, String> {
     let path = fs::canonicalize(text).map_err(|error| error.to_string())?;
     let metadata = fs::metadata(&path).map_err(|error| error.to_string())?;
     if metadata.is_dir() {
-        return Err("it is a directory; give the path of the program in it".into());
+        return Err("is a directory; give the path of the executable".into());
     }
     if !metadata.is_file() || metadata.permissions().mode() & 0o111 == 0 {
-        return Err("it is no program: nobody may execute it".into());
+        return Err("not an executable file".into());
     }
     Ok(path)
 }
 
-/// Google's binaries in the place of ours.
+/// Google's binaries to use instead of ours.
 #[derive(Debug, Clone, Default, Group)]
 pub struct Engine {
-    /// Use this etcd in the place of kubedrill's
+    /// Use this etcd instead of the built-in one
     #[arg(long, value_name = "PATH", value_parser = program)]
     pub etcd: Option<PathBuf>,
-    /// Use this etcdctl in the place of kubedrill's
+    /// Use this etcdctl instead of the built-in one
     #[arg(long, value_name = "PATH", value_parser = program)]
     pub etcdctl: Option<PathBuf>,
-    /// Use this etcdutl in the place of kubedrill's
+    /// Use this etcdutl instead of the built-in one
     #[arg(long, value_name = "PATH", value_parser = program)]
     pub etcdutl: Option<PathBuf>,
-    /// Use this kubectl in the place of kubedrill's
+    /// Use this kubectl instead of the built-in one
     #[arg(long, value_name = "PATH", value_parser = program)]
     pub kubectl: Option<PathBuf>,
 }
 
 #[derive(Debug, Group)]
 pub struct Start {
-    /// A lab's name or its folder
+    /// Name or directory of the lab
     pub lab: String,
-    /// Draw the lab's values from this number; random if absent
+    /// Seed for the lab's variables [default: random]
     #[arg(long)]
     pub seed: Option<u64>,
-    /// Give a variable of the lab this value instead of drawing it; may be repeated
+    /// Set one of the lab's variables; can be repeated
     #[arg(long = "set", value_name = "NAME=VALUE", value_parser = name_and_value)]
     pub given: Vec<(String, String)>,
-    /// Go on with the interrupted run of this lab
+    /// Continue an interrupted run of this lab
     #[arg(long, conflicts_with = "again")]
     pub resume: bool,
-    /// Throw an earlier run of this lab away
+    /// Delete an earlier run of this lab and start over
     #[arg(long)]
     pub again: bool,
-    /// How the grade is printed when standard input is no terminal
+    /// Format of the grade when standard input is not a terminal
     #[arg(long, value_enum, default_value = "text")]
     pub format: Format,
-    /// When standard input is no terminal: end and remove the lab after the grade, and an
-    /// earlier run before it
+    /// When standard input is not a terminal: delete any earlier run first, and this run after
+    /// grading
     #[arg(long)]
     pub discard: bool,
     #[command(flatten)]
@@ -180,21 +179,21 @@ pub struct Start {
 
 #[derive(Debug, Group)]
 pub struct Exam {
-    /// A pack's name or its file
+    /// Name or file of the exam pack
     pub pack: String,
-    /// Draw the labs' values from this number; random if absent
+    /// Seed for the labs' variables [default: random]
     #[arg(long)]
     pub seed: Option<u64>,
-    /// Give a variable of a lab this value instead of drawing it; may be repeated
+    /// Set a variable of one lab; can be repeated
     #[arg(long = "set", value_name = "LAB.NAME=VALUE", value_parser = name_and_value)]
     pub given: Vec<(String, String)>,
-    /// Go on with the exam that was begun; its clock went on
+    /// Continue an unfinished exam; its clock has kept running
     #[arg(long, conflicts_with = "again")]
     pub resume: bool,
-    /// Throw an exam that was begun away
+    /// Delete an unfinished exam and start over
     #[arg(long)]
     pub again: bool,
-    /// Show the report of the last one that came to its end; with a lab, what was found there
+    /// Show the report of your last finished attempt, or the details of one lab
     #[arg(
         long,
         value_name = "LAB",
@@ -207,7 +206,7 @@ pub struct Exam {
     /// The lab of `--report LAB`, typed without its `=`
     #[arg(hide = true)]
     pub reported: Option<String>,
-    /// How the grade is printed
+    /// Output format
     #[arg(long, value_enum, default_value = "text")]
     pub format: Format,
     #[command(flatten)]
@@ -216,22 +215,22 @@ pub struct Exam {
 
 #[derive(Debug, Group)]
 pub struct Which {
-    /// The lab; may be left out while only one runs
+    /// The lab; optional if only one is running
     pub lab: Option<String>,
 }
 
 #[derive(Debug, Group)]
 pub struct Shell {
-    /// The node; the lab's first if absent. A lab's name opens its first
+    /// The node [default: the first], or a lab's name for its first node
     pub node: Option<String>,
-    /// The lab; may be left out while only one runs
+    /// The lab; optional if only one is running
     #[arg(long)]
     pub lab: Option<String>,
 }
 
 #[derive(Debug, Group)]
 pub struct Task {
-    /// The lab; may be left out while only one runs
+    /// The lab; optional if only one is running
     pub lab: Option<String>,
     /// The task's id or number; `all` for everything, `review` once the lab is solved
     pub task: Option<String>,
@@ -239,50 +238,50 @@ pub struct Task {
 
 #[derive(Debug, Group)]
 pub struct Check {
-    /// The lab; may be left out while only one runs
+    /// The lab; optional if only one is running
     pub lab: Option<String>,
-    /// The task's id or number, for everything that is looked at there
+    /// The task's id or number, to show all of its checks
     pub task: Option<String>,
-    /// How the grade is printed
+    /// Output format
     #[arg(long, value_enum, default_value = "text")]
     pub format: Format,
 }
 
 #[derive(Debug, Group)]
 pub struct Hint {
-    /// The task's id; without it, the tasks that have hints left
+    /// The task's id or number; omit it to see which tasks have hints left
     pub task: Option<String>,
-    /// The lab; may be left out while only one runs
+    /// The lab; optional if only one is running
     #[arg(long)]
     pub lab: Option<String>,
 }
 
 #[derive(Debug, Group)]
 pub struct List {
-    /// How the list is printed
+    /// Output format
     #[arg(long, value_enum, default_value = "text")]
     pub format: Format,
 }
 
 #[derive(Debug, Group)]
 pub struct Play {
-    /// A lab's name or its folder
+    /// Name or directory of the lab
     pub lab: String,
-    /// Which solution, counted from 1
+    /// Number of the solution, starting at 1
     #[arg(long, default_value_t = 1)]
     pub solution: usize,
-    /// Do not pretend to type
+    /// Don't simulate typing, and don't pause
     #[arg(long)]
     pub fast: bool,
-    /// Draw the lab's values from this number; random if absent
+    /// Seed for the lab's variables [default: random]
     #[arg(long)]
     pub seed: Option<u64>,
     #[command(flatten)]
     pub engine: Engine,
 }
 
-/// How many runs of labs share the processors: with eight on each of two, all labs' proofs kept
-/// both busy; more than 32 have not been tried.
+/// The default for `verify --jobs`. Runs mostly wait: it took eight per processor to keep two
+/// processors busy. More than 32 is untested.
 fn verify_jobs() -> usize {
     let processors = std::thread::available_parallelism().map_or(1, usize::from);
     (8 * processors).min(32)
@@ -290,27 +289,26 @@ fn verify_jobs() -> usize {
 
 #[derive(Debug, Group)]
 pub struct Verify {
-    /// Names or folders of labs, or a folder of labs; or exam packs by name, file or folder
+    /// Labs or exam packs, by name or path, or directories that contain them
     #[arg(required = true)]
     pub labs: Vec<String>,
-    /// Leave out each command of each solution in turn, too: what is left must lose points
+    /// Also run each solution without each of its commands; it must then lose points
     #[arg(long)]
     pub incomplete: bool,
-    /// Run only what has this text in its name, as the result shows it: a script's, or
-    /// `without:` for all that --incomplete adds
+    /// Run only cases with this text in their name, such as a script's file name, or `without:` for
+    /// those that --incomplete adds
     #[arg(long, value_name = "TEXT")]
     pub only: Option<String>,
-    /// Run everything so often, each time with the next seed; all verdicts must be equal
+    /// Run each case this many times with consecutive seeds; the results must match
     #[arg(long, default_value_t = 1)]
     pub repeat: u32,
-    /// Draw the labs' values from this number; random if absent
+    /// Seed for the labs' variables [default: random]
     #[arg(long)]
     pub seed: Option<u64>,
-    /// How many runs go side by side; eight a processor unless said otherwise, 32 at most,
-    /// because most of a run is waiting
+    /// Number of cases to run in parallel [default: 8 per processor, at most 32]
     #[arg(long, default_value_t = verify_jobs(), hide_default_value = true)]
     pub jobs: usize,
-    /// How the result is printed
+    /// Output format
     #[arg(long, value_enum, default_value = "text")]
     pub format: Format,
     #[command(flatten)]
@@ -319,55 +317,55 @@ pub struct Verify {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum GradeFormat {
-    /// For people
+    /// Human-readable
     Text,
     /// A list of submissions with their reports
     Json,
-    /// A test suite a submission, a test case a task
+    /// One test suite per submission, one test case per task
     Junit,
-    /// Annotations of workflow runs, on the submissions' files
+    /// GitHub Actions annotations on the submitted files
     Github,
 }
 
 #[derive(Debug, Group)]
 pub struct Grade {
-    /// A lab's name or its folder
+    /// Name or directory of the lab
     pub lab: String,
-    /// A bash script that does what the lab asks for; can be given more than once
+    /// A bash script that attempts the lab; can be repeated
     #[arg(long = "submission", value_name = "FILE", required = true)]
     pub submissions: Vec<PathBuf>,
-    /// Draw the lab's values from this number; random, and one for all, if absent
+    /// Seed for the lab's variables [default: random, the same for all submissions]
     #[arg(long)]
     pub seed: Option<u64>,
-    /// How many submissions run side by side
+    /// Number of submissions to grade in parallel
     #[arg(long, default_value_t = 1)]
     pub jobs: usize,
-    /// Only every n-th submission from the i-th on, for spreading them over machines
+    /// Grade only every Nth submission, starting with the Ith, to split the work across machines
     #[arg(long, value_name = "I/N")]
     pub shard: Option<Shard>,
-    /// Keep each submission's result in this folder, and take those that are there as done
+    /// Save each result in this directory, and reuse the results found there
     #[arg(long, value_name = "DIR")]
     pub results: Option<PathBuf>,
-    /// How the grades are printed
+    /// Output format
     #[arg(long, value_enum, default_value = "text")]
     pub format: GradeFormat,
-    /// Seconds that a submission may run; 0 for no limit
+    /// Maximum run time of a submission; 0 for no limit
     #[arg(long, value_name = "SECONDS", default_value_t = 600)]
     pub time_limit: u64,
-    /// MiB that it may print; 0 for no limit
+    /// Maximum output of a submission; 0 for no limit
     #[arg(long, value_name = "MIB", default_value_t = 16)]
     pub output_limit: u64,
-    /// MiB of memory for the whole lab; 0 for no limit
+    /// Maximum memory of the whole lab; 0 for no limit
     #[arg(long, value_name = "MIB", default_value_t = 4096)]
     pub memory_limit: u64,
-    /// MiB for the nodes' files; 0 for no limit
+    /// Maximum size of the nodes' files; 0 for no limit
     #[arg(long, value_name = "MIB", default_value_t = 4096)]
     pub disk_limit: u64,
     #[command(flatten)]
     pub engine: Engine,
 }
 
-/// Part `index` of `count`, both from 1 on.
+/// Shard number `index` of `count`, starting at 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Shard {
     pub index: usize,
@@ -392,22 +390,22 @@ impl std::str::FromStr for Shard {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum LintFormat {
-    /// For people
+    /// Human-readable
     Text,
     /// A list of findings
     Json,
-    /// Annotations of workflow runs
+    /// GitHub Actions annotations
     Github,
-    /// SARIF 2.1.0, which code hosts and editors show
+    /// SARIF 2.1.0, for code scanning services and editors
     Sarif,
 }
 
 #[derive(Debug, Group)]
 pub struct Lint {
-    /// Names or folders of labs, or a folder of labs and its exam packs; or exam packs
+    /// Labs or exam packs, by name or path, or directories that contain them
     #[arg(required = true)]
     pub labs: Vec<String>,
-    /// How the findings are printed
+    /// Output format
     #[arg(long, value_enum, default_value = "text")]
     pub format: LintFormat,
 }
@@ -424,30 +422,29 @@ pub enum Described {
     Exam,
     /// The grades of submissions, as `grade` prints them
     Grade,
-    /// The reference of lab.toml and of packs, as a page of the book
+    /// The reference for lab.toml and packs, in Markdown
     Reference,
 }
 
 #[derive(Debug, Group)]
 pub struct Schema {
-    /// What is described
+    /// Which schema to print
     #[arg(value_enum)]
     pub what: Described,
 }
 
 #[derive(Debug, Group)]
 pub struct New {
-    /// The folder to make, whose last part names the lab: lower-case letters, digits and
-    /// hyphens
+    /// The directory to create. Its name is the lab's id: lower-case letters, digits and hyphens
     pub dir: PathBuf,
 }
 
 #[derive(Debug, Group)]
 pub struct Bench {
-    /// The lab that is measured
+    /// The lab to measure
     #[arg(default_value = "etcd-backup-restore")]
     pub lab: String,
-    /// How often each is measured
+    /// Number of runs
     #[arg(long, default_value_t = 5)]
     pub runs: usize,
 }

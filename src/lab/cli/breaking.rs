@@ -1,4 +1,4 @@
-//! Brings a lab's faults about, on nodes that run.
+//! Injects a lab's faults into running nodes.
 
 use std::{
     collections::HashSet,
@@ -13,13 +13,13 @@ use sandbox::{Exec, Fabric, File};
 
 use crate::error::Error;
 
-/// How long what a fault ends may take to end: the kubelet gives a container 30 s.
+/// How long to wait for the process in a fault's `ends`. The kubelet's grace period is 30 s.
 const PATIENCE: Duration = Duration::from_secs(45);
 
-/// Breaks what the lab wants broken, one fault after the other.
+/// Injects the faults in order.
 ///
 /// # Errors
-/// A fault does not fit the node, or what it was to end goes on.
+/// A fault can't be applied to its node, or the process it should end keeps running.
 pub fn bring_about(fabric: &Fabric, faults: &[Fault], now: i64) -> Result<(), Error> {
     for (number, fault) in faults.iter().enumerate() {
         let before = running(fabric, fault)?;
@@ -28,7 +28,7 @@ pub fn bring_about(fabric: &Fabric, faults: &[Fault], now: i64) -> Result<(), Er
             .and_then(|()| signal(fabric, fault, "-KILL"))
             .map_err(|reason| {
                 Error::Failed(format!(
-                    "fault {} of the lab on {}: {reason}",
+                    "could not inject fault {} on {}: {reason}",
                     number + 1,
                     fault.node
                 ))
@@ -71,14 +71,14 @@ fn one(fabric: &Fabric, fault: &Fault, now: i64) -> Result<(), String> {
     Ok(())
 }
 
-/// Writes what comes in at an offset of a file, and leaves the rest of it.
+/// Writes standard input into file `$1` at offset `$2`, without truncating the file.
 const PATCH: &str = "dd of=\"$1\" oflag=seek_bytes seek=\"$2\" conv=notrunc status=none";
 
 /// Sends a signal to the processes that the fault kills; there may be none.
 fn signal(fabric: &Fabric, fault: &Fault, name: &str) -> Result<(), String> {
     match fault.kills.as_str() {
         "" => Ok(()),
-        // Status 1 of pkill: nobody has that name, and nobody uses what the fault touches.
+        // pkill exits with 1 if nothing matches. That is fine: then nothing uses the files.
         kills => {
             let script = "pkill \"$1\" -x \"$2\" || [ $? = 1 ]";
             run(fabric, &fault.node, script, &[name, kills], &[])
@@ -86,7 +86,7 @@ fn signal(fabric: &Fabric, fault: &Fault, name: &str) -> Result<(), String> {
     }
 }
 
-/// Runs a script on the node. What it says on standard error is why it failed.
+/// Runs a script on the node. If it fails, the error includes its standard error.
 fn run(
     fabric: &Fabric,
     node: &str,
@@ -99,7 +99,7 @@ fn run(
     ended.map_err(|error| error.to_string())
 }
 
-/// The processes that the fault is to end.
+/// The PIDs of the processes named by the fault's `ends`.
 fn running(fabric: &Fabric, fault: &Fault) -> Result<HashSet<i32>, Error> {
     if fault.ends.is_empty() {
         return Ok(HashSet::new());
@@ -121,7 +121,7 @@ fn await_end(fabric: &Fabric, fault: &Fault, before: &HashSet<i32>) -> Result<()
     {
         if begun.elapsed() > PATIENCE {
             let message = format!(
-                "the fault on {} did not end {} within {} s",
+                "the fault on {} did not stop {} within {} s",
                 fault.node,
                 fault.ends,
                 PATIENCE.as_secs()

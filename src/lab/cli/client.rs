@@ -1,4 +1,4 @@
-//! Asks the kubedrill that runs a lab, from inside of a node or from another terminal.
+//! Sends requests to the kubedrill process that runs a lab, from a node or from another terminal.
 
 use std::{
     ffi::OsString,
@@ -8,7 +8,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// How long a lab may take to be prepared before its silence counts.
+/// How long to keep retrying while a lab is starting.
 const PATIENCE: Duration = Duration::from_secs(30);
 
 use lab_format::{provision::LAB_DIR, session::Session};
@@ -23,7 +23,7 @@ use crate::{
     serve::{self, Answer, Progress, Request},
 };
 
-/// What comes from a lab, a line each.
+/// One line of a lab's response.
 #[derive(Debug, Deserialize)]
 #[serde(untagged)]
 enum Line {
@@ -31,11 +31,11 @@ enum Line {
     Progress(Progress),
 }
 
-/// Sends `request` to the lab behind `socket` and prints the answer. What it asks is asked
-/// of the person at the terminal; without a yes nothing is done.
+/// Sends `request` to the lab at `socket` and prints the answer. If the lab wants confirmation,
+/// asks the user and, on yes, sends the request again.
 ///
 /// # Errors
-/// Nobody serves the socket, or the answer is none.
+/// Nothing is listening on the socket, or the answer is malformed.
 pub fn ask(socket: &Path, request: &Request) -> io::Result<Asked> {
     let answer = exchange(socket, request)?;
     io::stdout().write_all(answer.text.as_bytes())?;
@@ -62,11 +62,11 @@ pub fn ask(socket: &Path, request: &Request) -> io::Result<Asked> {
     ask(socket, &sure)
 }
 
-/// What became of a word.
+/// The outcome of a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Asked {
     Done(u8),
-    /// The person did not say yes.
+    /// The user didn't confirm.
     No,
 }
 
@@ -74,8 +74,8 @@ fn exchange(socket: &Path, request: &Request) -> io::Result<Answer> {
     let mut stream = serve::connect(socket)?;
     serde_json::to_writer(&mut stream, request)?;
     stream.write_all(b"\n")?;
-    // Machines read the grade alone.
-    let looking = (!request.json).then(|| Looking::on_stderr("looking"));
+    // No progress line with JSON output.
+    let looking = (!request.json).then(|| Looking::on_stderr("checking"));
     let mut lines = BufReader::new(&stream);
     loop {
         let mut line = String::new();
@@ -91,11 +91,11 @@ fn exchange(socket: &Path, request: &Request) -> io::Result<Answer> {
     }
 }
 
-/// Asks the kubedrill that runs `session`; one that is still preparing the lab is waited
-/// for.
+/// Sends `request` to the process that runs `session`, waiting for it if the lab is still starting.
+/// Returns the exit status.
 ///
 /// # Errors
-/// It does not answer.
+/// The lab doesn't respond.
 pub fn ask_running(session: &Session, request: &Request) -> Result<u8, Error> {
     let begun = Instant::now();
     loop {
@@ -106,7 +106,7 @@ pub fn ask_running(session: &Session, request: &Request) -> Result<u8, Error> {
             other => {
                 let path = session.socket();
                 let asked = other.map_err(|source| Error::Io {
-                    what: "ask the kubedrill behind",
+                    what: "reach the lab at",
                     path,
                     source,
                 })?;
@@ -119,18 +119,18 @@ pub fn ask_running(session: &Session, request: &Request) -> Result<u8, Error> {
     }
 }
 
-/// Whether a program of a node that is called so is a word of the lab. As verbs they name it.
+/// Whether `name` is one of the lab commands that nodes have, such as `check`.
 pub fn is_word(name: &str) -> bool {
     matches!(name, "check" | "task" | "hint") || clock::leaves(name)
 }
 
-/// Whether this is a node of a lab, where `kubedrill` means its words.
+/// Whether this process runs on a node, where `kubedrill` has only the lab commands.
 pub fn is_on_a_node() -> bool {
     Path::new(LAB_DIR).is_dir()
 }
 
-/// `kubedrill` typed on a node; `args[0]` is the program's name. A word of the lab does what
-/// it does by itself, everything else is told where it belongs.
+/// Runs `kubedrill` on a node; `args[0]` is the program's name. Lab commands work as usual. For
+/// anything else, tells the user to run it on their own machine.
 pub fn run_on_node(mut args: Vec<OsString>) -> ExitCode {
     let word = args.get(1).map(|word| word.to_string_lossy().into_owned());
     if word.as_deref().is_some_and(is_word) {
@@ -140,8 +140,8 @@ pub fn run_on_node(mut args: Vec<OsString>) -> ExitCode {
     let request = Request::new("words", None);
     let text = match exchange(&socket_of_node(), &request) {
         Ok(answer) => answer.text,
-        Err(_) => "This is a node of a lab that does not answer. kubedrill itself is typed in \
-                   another terminal of your own machine.\n"
+        Err(_) => "This node's lab is not responding. Run kubedrill in another terminal on your\n\
+             own machine.\n"
             .to_owned(),
     };
     if matches!(word.as_deref(), Some("help" | "--help" | "-h")) {
@@ -149,23 +149,23 @@ pub fn run_on_node(mut args: Vec<OsString>) -> ExitCode {
         return ExitCode::SUCCESS;
     }
     if let Some(word) = &word {
-        // A word of the host is meant as it is.
+        // A command that exists on the host is not a typo.
         let near = lab_format::diagnostic::nearest(word, WORDS).filter(|_| !args::is_verb(word));
         let meant = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
-        eprintln!("kubedrill: there is no `kubedrill {word}` here{meant}");
+        eprintln!("kubedrill: `kubedrill {word}` is not available here{meant}");
     }
     eprint!("{text}");
     ExitCode::from(status::USAGE)
 }
 
-/// All words of nodes.
+/// All lab commands.
 const WORDS: &[&str] = &["task", "hint", "check", "next", "skip", "goto", "finish"];
 
 fn socket_of_node() -> PathBuf {
     Path::new(LAB_DIR).join("lab.sock")
 }
 
-/// The words of a node's shell; `args[0]` is the word.
+/// Runs the lab command `args[0]` on a node.
 pub fn run_word(args: Vec<OsString>) -> ExitCode {
     let mut args = args
         .into_iter()
@@ -180,7 +180,7 @@ pub fn run_word(args: Vec<OsString>) -> ExitCode {
     let most = usize::from(matches!(word.as_str(), "hint" | "goto" | "task" | "check"));
     if rest.len() > most || rest.iter().any(|arg| arg.starts_with('-')) {
         eprintln!(
-            "kubedrill: `{word}` does not know `{}`\n{}",
+            "kubedrill: invalid arguments for `{word}`: `{}`\n{}",
             rest.join(" "),
             usage(&word)
         );
@@ -191,21 +191,21 @@ pub fn run_word(args: Vec<OsString>) -> ExitCode {
         ..Request::new(&word, rest.pop())
     };
     match ask(&socket_of_node(), &request) {
-        // The node goes now, and this with it. What the shell would read next is for the
-        // next lab.
+        // Block until the node shuts down, so that the shell doesn't read input meant for the next
+        // lab.
         Ok(Asked::Done(status::DONE)) if clock::leaves(&request.word) => loop {
             std::thread::park();
         },
         Ok(Asked::Done(status)) => ExitCode::from(status),
         Ok(Asked::No) => ExitCode::from(status::NOT_SOLVED),
         Err(error) => {
-            eprintln!("kubedrill: the lab does not answer: {error}");
+            eprintln!("kubedrill: the lab is not responding: {error}");
             ExitCode::from(status::COULD_NOT_LOOK)
         }
     }
 }
 
-/// Takes `--format json` out of the arguments; says whether it was there.
+/// Removes `--format json` from the arguments and returns whether it was there.
 fn takes_json(args: &mut Vec<String>) -> bool {
     let at = args.iter().position(|arg| arg == "--format=json");
     if let Some(at) = at {
@@ -222,24 +222,27 @@ fn takes_json(args: &mut Vec<String>) -> bool {
 fn usage(word: &str) -> &'static str {
     match word {
         "check" => {
-            "usage: check [TASK] [--format json]\n\nGrades the lab as it is now: a line a task, and \
-             what is wrong with the\nfirst that is not solved. With a task, by its id or number, \
-             everything that was\nlooked at for that one."
+            "usage: check [TASK] [--format json]\n\n\
+             Grades the lab: shows one line per task, and what is wrong with the first\n\
+             unsolved one. Given a task's id or number, shows all checks of that task."
         }
-        "hint" => "usage: hint [TASK]\n\nTakes the next hint for a task, by its id or number.",
+        "hint" => "usage: hint [TASK]\n\nShows the next hint for the task with this id or number.",
         "next" => {
-            "usage: next\n\nIn an exam: done with this lab for good, on to the next. `skip` keeps it."
+            "usage: next\n\n\
+             In an exam: finishes this lab for good. To come back to it later, use `skip`."
         }
-        "skip" => "usage: skip\n\nIn an exam: puts this lab off until the others are done.",
+        "skip" => "usage: skip\n\nIn an exam: postpones this lab until you have seen the others.",
         "goto" => {
-            "usage: goto LAB\n\nIn an exam: puts this lab off and goes to another that is open, by \
-             the number that `task` shows."
+            "usage: goto LAB\n\n\
+             In an exam: postpones this lab and opens another unfinished one.\n\
+             `task` shows the labs' numbers."
         }
-        "finish" => "usage: finish\n\nIn an exam: ends it, and grades.",
+        "finish" => "usage: finish\n\nEnds the exam and grades it.",
         _ => {
-            "usage: task [TASK | all | review]\n\nShows a line for each task of this lab; in an exam, \
-             the other labs and the clock,\ntoo. With a task, by its id or number, that one in full; \
-             `all` shows everything,\n`review` what is worth knowing once the lab is solved."
+            "usage: task [TASK | all | review]\n\n\
+             Shows one line per task, and in an exam also the other labs and the clock.\n\
+             Given a task's id or number, shows that task in full. `all` shows everything;\n\
+             `review` explains the lab once you have solved it."
         }
     }
 }

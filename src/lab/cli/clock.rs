@@ -1,4 +1,4 @@
-//! A lab as one of an exam: the clock, the other labs, and the words that lead on.
+//! An exam as seen from one of its labs: the clock, the other labs, and moving between them.
 
 use std::{
     sync::{
@@ -10,20 +10,20 @@ use std::{
 
 use crate::{error::Error, render};
 
-/// The exam that a lab is one of.
+/// The state of the exam that the current lab belongs to.
 #[derive(Debug)]
 pub struct Clock {
     /// All labs, in the pack's order.
     pub labs: Vec<Place>,
-    /// Which of them this is.
+    /// The index of the current lab.
     pub here: usize,
     pub ends: Instant,
-    /// Whether it was said that `next` is for good.
+    /// Whether the student has confirmed once that `next` is final.
     pub warned: AtomicBool,
     leave: Mutex<Option<Leave>>,
 }
 
-/// A lab of the exam, as far as a learner needs to know.
+/// What the student sees of one lab in the exam.
 #[derive(Debug, Clone)]
 pub struct Place {
     pub lab: String,
@@ -41,25 +41,25 @@ pub enum State {
     ToCome,
 }
 
-/// How a lab of an exam is left.
+/// How the student leaves a lab in an exam.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Leave {
     Next,
     Skip,
     Finish,
-    /// For the lab of this number, from 0 on.
+    /// To the lab with this zero-based index.
     Goto(usize),
 }
 
-/// What a word of an exam comes to.
+/// The outcome of an exam command.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Said {
     Leaves(Leave),
-    /// The person is to be asked first.
+    /// The student must confirm first.
     Asks(String),
 }
 
-/// Whether a word of a node's shell leaves a lab of an exam.
+/// Whether `word` is a command that leaves a lab in an exam.
 pub fn leaves(word: &str) -> bool {
     matches!(word, "next" | "skip" | "finish" | "goto")
 }
@@ -79,16 +79,16 @@ impl Clock {
         self.ends.saturating_duration_since(Instant::now())
     }
 
-    /// The word that leaves the lab, once it was given.
+    /// How the student chose to leave; `None` until they do.
     pub fn left(&self) -> Option<Leave> {
         self.leave.lock().ok().and_then(|word| *word)
     }
 
-    /// Takes a word that leaves the lab. `can_ask` is false where nobody is there to answer,
-    /// and when the answer was yes.
+    /// Handles a command that leaves the lab. `can_ask` is false without a terminal, and once the
+    /// student has confirmed.
     ///
     /// # Errors
-    /// It leads nowhere.
+    /// There is no such lab to go to.
     pub fn take(&self, word: &str, lab: Option<&str>, can_ask: bool) -> Result<Said, Error> {
         let said = self.understand(word, lab, can_ask)?;
         if let (Said::Leaves(leave), Ok(mut wish)) = (&said, self.leave.lock()) {
@@ -103,8 +103,8 @@ impl Clock {
         let leave = match word {
             "next" if can_ask && !self.warned.load(Ordering::SeqCst) => {
                 return Ok(Said::Asks(
-                    "`next` is done with this lab for good; `skip` puts it off and keeps it. Done \
-                     with it? (This is asked once.)"
+                    "`next` finishes this lab for good; use `skip` to come back to it later. \
+                     You won't be asked again. Finish this lab?"
                         .into(),
                 ));
             }
@@ -129,12 +129,12 @@ impl Clock {
         self.labs.iter().filter(|lab| lab.state == state).count()
     }
 
-    /// What would be given up by ending the exam now.
+    /// The confirmation prompt for `finish`, which says what is left to do.
     fn what_is_open(&self) -> String {
         let mut parts = Vec::new();
         for (count, what) in [
             (self.count(State::Skipped), "skipped"),
-            (self.count(State::ToCome), "not begun"),
+            (self.count(State::ToCome), "not started"),
         ] {
             match count {
                 0 => {}
@@ -151,7 +151,7 @@ impl Clock {
     fn find(&self, wanted: Option<&str>) -> Result<Leave, Error> {
         let usage = |message: String| Err(Error::Usage(message));
         let Some(wanted) = wanted else {
-            return usage("goto which lab? `task` shows their numbers: `goto 2`".into());
+            return usage("`goto` requires a lab, as in `goto 2`; `task` lists them".into());
         };
         let at = self
             .labs
@@ -164,9 +164,9 @@ impl Clock {
             ));
         };
         match self.labs[at].state {
-            State::Here => usage("that is this lab".into()),
+            State::Here => usage("you are already in that lab".into()),
             State::Done => usage(format!(
-                "lab {} is done with, by `next`; its grade stands",
+                "you finished lab {} with `next` and can't go back to it",
                 at + 1
             )),
             State::Skipped | State::ToCome => Ok(Leave::Goto(at)),
@@ -204,8 +204,8 @@ mod tests {
 
     #[test]
     fn the_end_of_an_exam_is_asked_for_while_something_is_open() {
-        let question = "1 lab was skipped, 2 labs were not begun, 10 minutes are left. \
-                        End the exam?";
+        let question =
+            "1 lab was skipped, 2 labs were not started, 10 minutes are left. End the exam?";
         let said = clock(&MANY, 600)
             .take("finish", None, true)
             .expect("a word");
@@ -226,7 +226,7 @@ mod tests {
     #[test]
     fn next_says_once_that_it_is_for_good() {
         let clock = clock(&MANY, 600);
-        // Whoever says no is asked again; whoever has said yes knows.
+        // The question is repeated until the student has confirmed once.
         for _ in 0..2 {
             assert!(matches!(clock.take("next", None, true), Ok(Said::Asks(_))));
             assert_eq!(clock.left(), None);

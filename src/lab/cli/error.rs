@@ -1,4 +1,4 @@
-//! What went wrong, in words for people and as an exit status for machines.
+//! Errors, with their messages and exit statuses.
 
 use std::{io, path::PathBuf};
 
@@ -16,7 +16,7 @@ pub mod status {
     pub const FAILED: u8 = 5;
 }
 
-/// Why a verb came to no result.
+/// Why a command failed.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     #[error("{0}")]
@@ -31,7 +31,7 @@ pub enum Error {
     Sandbox(#[from] sandbox::Error),
     #[error(transparent)]
     Grade(#[from] grade::GradeError),
-    /// A step of the preparation ended badly; with what it printed.
+    /// A setup step failed.
     #[error("{step} failed on {node}, with {status}\n{output}")]
     Setup {
         step: String,
@@ -39,10 +39,9 @@ pub enum Error {
         status: String,
         output: String,
     },
-    /// A step of the preparation was ended, as it did not end by itself.
+    /// A setup step timed out and was killed.
     #[error(
-        "{step} did not end on {node} within {seconds} s: it waits for something that does not \
-         come. What it printed so far:\n{}",
+        "{step} timed out on {node} after {seconds} s. Its output so far:\n{}",
         if output.is_empty() { "(nothing)" } else { output.as_str() }
     )]
     Endless {
@@ -53,15 +52,15 @@ pub enum Error {
     },
     /// A lab, or an exam with such labs, needs more users than this host can map.
     #[error(
-        "{0} needs users besides root, and only one user can be mapped here: install \
+        "{0} requires users other than root, but this machine can map only one: install \
          newuidmap (package uidmap) and give yourself a range in /etc/subuid"
     )]
     NoUsers(String),
     /// This machine is too small for labs, or not set up for them.
     #[error(transparent)]
     Host(#[from] Lack),
-    /// Its scripts would fail for a reason that has nothing to do with the lab.
-    #[error("{what} uses programs that this machine lacks: {}", missing.advice())]
+    /// A lab's scripts use programs that aren't installed.
+    #[error("{what} requires programs that are not installed: {}", missing.advice())]
     NoTools { what: String, missing: Missing },
     #[error("could not {what} {}: {source}", path.display())]
     Io {
@@ -96,7 +95,7 @@ impl Error {
         }
     }
 
-    /// Prints it to standard error; mistakes in a lab file with the places they are at.
+    /// Prints the error to standard error, with source snippets for errors in a lab file.
     pub fn show(&self) {
         if let Self::Load(LoadError::Mistakes(mistakes)) = self {
             for mistake in mistakes {
@@ -107,8 +106,8 @@ impl Error {
     }
 }
 
-/// Prints trouble to standard error. Its first line is broken between words; what follows is
-/// what a program printed.
+/// Prints an error message to standard error. Only the first line is wrapped, because the rest is
+/// another program's output.
 pub fn tell(trouble: &str) {
     let text = format!("kubedrill: {trouble}");
     let (first, rest) = text.split_once('\n').unwrap_or((text.as_str(), ""));

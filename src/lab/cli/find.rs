@@ -1,4 +1,4 @@
-//! Finds labs by name or folder.
+//! Finds labs and exam packs by name or path.
 
 use std::{
     env, fs,
@@ -9,8 +9,8 @@ use lab_format::{Order, standard};
 
 use crate::error::Error;
 
-/// The folders that may hold labs, nearest first: `./labs`, `$KUBEDRILL_LABS`, and the
-/// standard labs, which are inside the program.
+/// The search path for labs, in order of precedence: `./labs`, `$KUBEDRILL_LABS`, and the built-in
+/// labs.
 fn shelves() -> Vec<PathBuf> {
     let mut shelves = vec![PathBuf::from(LABS)];
     shelves.extend(env::var_os("KUBEDRILL_LABS").map(PathBuf::from));
@@ -21,7 +21,7 @@ fn shelves() -> Vec<PathBuf> {
 
 const LABS: &str = "labs";
 
-/// The path that somebody typed; `labs` stands for the nearest of the [`shelves`].
+/// Resolves a path from the command line. A leading `labs` means the first of the [`shelves`].
 pub fn path(typed: &str) -> PathBuf {
     match (Path::new(typed).strip_prefix(LABS), shelves().first()) {
         (Ok(below), Some(shelf)) => shelf.join(below),
@@ -29,7 +29,7 @@ pub fn path(typed: &str) -> PathBuf {
     }
 }
 
-/// The path from the root on, with no symbolic links in it.
+/// Canonicalizes `path`, unless it is built in.
 fn absolute(path: &Path) -> Result<PathBuf, Error> {
     if standard::holds(path) {
         return Ok(path.to_owned());
@@ -41,10 +41,10 @@ fn absolute(path: &Path) -> Result<PathBuf, Error> {
     })
 }
 
-/// The order in which the labs of each shelf are best done, the nearest shelf's first.
+/// The recommended order of labs, concatenated along the search path.
 ///
 /// # Errors
-/// A file that says so has mistakes.
+/// An `order.toml` is invalid.
 pub fn order() -> Result<Order, Error> {
     let mut all = Order::default();
     for shelf in shelves() {
@@ -53,7 +53,7 @@ pub fn order() -> Result<Order, Error> {
     Ok(all)
 }
 
-/// Every lab of a folder, by name.
+/// The labs in a directory, sorted by name.
 pub fn labs_in(shelf: &Path) -> Vec<PathBuf> {
     let mut labs = standard::entries(shelf);
     labs.retain(|dir| is_lab(dir));
@@ -64,13 +64,12 @@ fn is_lab(dir: &Path) -> bool {
     standard::is_file(&dir.join("lab.toml"))
 }
 
-/// All labs that can be named, the nearest of each name only.
+/// All labs on the search path; the first of each name wins.
 pub fn all() -> Vec<PathBuf> {
     nearest_of_each(labs_in)
 }
 
-/// What `on` finds on the shelves, the nearest first; what has the name of something
-/// nearer is left out.
+/// Collects what `on` finds in each directory of the search path; the first of each name wins.
 fn nearest_of_each(on: impl Fn(&Path) -> Vec<PathBuf>) -> Vec<PathBuf> {
     let mut found: Vec<PathBuf> = Vec::new();
     for path in shelves().iter().flat_map(|shelf| on(shelf)) {
@@ -84,7 +83,7 @@ fn nearest_of_each(on: impl Fn(&Path) -> Vec<PathBuf>) -> Vec<PathBuf> {
     found
 }
 
-/// The folder of the lab `wanted`, a name or a path.
+/// The directory of the lab `wanted`, which is a name or a path.
 ///
 /// # Errors
 /// There is no such lab.
@@ -116,8 +115,8 @@ pub fn lab(wanted: &str) -> Result<PathBuf, Error> {
     }
     if wanted.contains('/') {
         return Err(Error::Usage(match standard::is_dir(dir) {
-            true => format!("the folder {wanted} has no lab.toml"),
-            false => format!("there is no folder {wanted}"),
+            true => format!("the directory {wanted} has no lab.toml"),
+            false => format!("no such directory: {wanted}"),
         }));
     }
     let mut message = format!("there is no lab `{wanted}`");
@@ -133,14 +132,14 @@ fn pack_by_name(wanted: &str) -> Option<PathBuf> {
     packs.find(|file| file.file_stem() == Some(wanted.as_ref()))
 }
 
-/// The exam packs of a folder of labs, by name.
+/// The exam packs that belong to a directory of labs, sorted by name.
 pub fn packs_in(shelf: &Path) -> Vec<PathBuf> {
     let mut packs = standard::entries(&shelf.join(PACKS));
     packs.retain(|file| is_pack(file));
     packs
 }
 
-/// The folder of exam packs beside the labs' folders.
+/// The directory of exam packs, next to the labs.
 const PACKS: &str = "packs";
 
 fn is_pack(file: &Path) -> bool {
@@ -149,7 +148,7 @@ fn is_pack(file: &Path) -> bool {
         && standard::is_file(file)
 }
 
-/// All exam packs that can be named, the nearest of each name only.
+/// All exam packs on the search path; the first of each name wins.
 pub fn all_packs() -> Vec<PathBuf> {
     nearest_of_each(packs_in)
 }
@@ -181,13 +180,13 @@ pub fn pack(wanted: &str) -> Result<PathBuf, Error> {
     let mut message = format!("there is no exam `{wanted}`");
     match lab_format::diagnostic::nearest(wanted, &names) {
         Some(near) => message += &format!("; did you mean `{near}`?"),
-        None => message += &format!("; there are {}", names.join(", ")),
+        None => message += &format!("; choose from {}", names.join(", ")),
     }
     Err(Error::Usage(message))
 }
 
-/// The exam packs that `wanted` names: a pack's file, a folder of packs, or a pack's name
-/// that is not a lab's. Empty means none.
+/// The exam packs that `wanted` names: a file, a directory of packs, or a name that no lab has.
+/// Empty if it is none of these.
 pub fn packs(wanted: &str) -> Vec<PathBuf> {
     let path = path(wanted);
     if standard::is_dir(&path) {
@@ -204,17 +203,17 @@ pub fn packs(wanted: &str) -> Vec<PathBuf> {
     pack(wanted).ok().filter(|_| !is_lab).into_iter().collect()
 }
 
-/// The labs that `wanted` names: a lab, or every lab of a folder.
+/// The labs that `wanted` names: one lab, or all labs in a directory.
 ///
 /// # Errors
-/// It names none.
+/// No lab matches.
 pub fn labs(wanted: &str) -> Result<Vec<PathBuf>, Error> {
     let path = path(wanted);
     if standard::is_dir(&path) && !is_lab(&path) {
         let labs = labs_in(&path);
         if labs.is_empty() {
             return Err(Error::Usage(format!(
-                "{wanted} holds no folder with a lab.toml"
+                "{wanted} contains no directory with a lab.toml"
             )));
         }
         return Ok(labs);

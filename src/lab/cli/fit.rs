@@ -1,4 +1,4 @@
-//! Texts that must be in view whole: what is cut for that says where the rest is.
+//! Fits output on one screen. Truncated parts tell the reader how to see the rest.
 
 use crate::page::Page;
 
@@ -6,12 +6,12 @@ use crate::page::Page;
 #[derive(Debug, Clone)]
 pub struct Part {
     text: String,
-    /// What stands in the place of lines that have no room; `None` if the part is never cut.
+    /// The line that replaces truncated lines; `None` if the part is never truncated.
     rest: Option<String>,
 }
 
 impl Part {
-    /// One that is never cut. Without text there is none.
+    /// A part that is never truncated. It is omitted if `text` is empty.
     pub fn whole(text: impl Into<String>) -> Self {
         Self {
             text: text.into(),
@@ -19,7 +19,7 @@ impl Part {
         }
     }
 
-    /// One that gets the room which is left; `rest` says where the rest is.
+    /// A part that gets the remaining space, and ends with `rest` if it is truncated.
     pub fn cut(text: impl Into<String>, rest: impl Into<String>) -> Self {
         Self {
             text: text.into(),
@@ -28,8 +28,8 @@ impl Part {
     }
 }
 
-/// The parts with an empty line between them, in view above a prompt if the page has an end. What
-/// stands lower is served first.
+/// Joins the parts with blank lines. If the page has a height, truncates them to fit above the
+/// prompt; later parts get space first.
 pub fn fit(mut parts: Vec<Part>, page: Page) -> String {
     parts.retain(|part| !part.text.trim().is_empty());
     if let Some(room) = page.room() {
@@ -49,13 +49,13 @@ pub fn fit(mut parts: Vec<Part>, page: Page) -> String {
     texts.join("\n\n") + "\n"
 }
 
-/// How many rows of the terminal a line takes: a word that is wider than it takes several.
+/// How many terminal rows a line occupies once it wraps.
 pub fn rows(line: &str, page: Page) -> usize {
     let mut letters = line.chars();
     let mut wide = 0_usize;
     while let Some(letter) = letters.next() {
         match letter {
-            // A colour, which ends with this letter.
+            // Skip a colour escape sequence.
             '\u{1b}' => drop(letters.by_ref().find(|letter| *letter == 'm')),
             _ => wide += 1,
         }
@@ -64,8 +64,7 @@ pub fn rows(line: &str, page: Page) -> usize {
         .max(1)
 }
 
-/// The first lines of `text` where it needs more than `room` rows, and then what `rest` says of
-/// the others. Without any room there is nothing.
+/// Truncates `text` to `room` rows, of which the last is then `rest`. Empty if `room` is 0.
 fn clip(text: &str, room: usize, rest: &str, page: Page) -> String {
     let lines: Vec<&str> = text.lines().collect();
     if lines.iter().map(|line| rows(line, page)).sum::<usize>() <= room {

@@ -1,5 +1,5 @@
-//! Whether this machine has what a lab needs beside namespaces: a place for its files, room,
-//! memory. It is told before a lab starts, and by `doctor`.
+//! Checks that this machine has a usable directory, disk space and memory for a lab. Used before a
+//! lab starts, and by `doctor`.
 
 use std::{
     env, fmt, fs,
@@ -16,10 +16,10 @@ use crate::{error::Error, interrupt, stage};
 
 const MIB: u64 = 1 << 20;
 
-/// With less than this, nodes can't write, and whatever is seen of them may come from that.
+/// With less free space than this, writes on the nodes fail and a grade can't be trusted.
 const FULL_BYTES: u64 = MIB;
 
-/// A folder for labs that run, and the variable that names another one.
+/// The directory for running labs, and the environment variable that overrides it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Home {
     path: PathBuf,
@@ -30,9 +30,9 @@ impl Home {
     /// Where this process keeps its labs.
     ///
     /// # Errors
-    /// No variable says where that is.
+    /// The environment doesn't determine a directory.
     pub fn of_sessions() -> Result<Self, Error> {
-        // What `verify` and `grade` run has its home in a temporary folder.
+        // Runs started by `verify` and `grade` live in a temporary directory.
         let is_run = env::var_os(interrupt::PARENT).is_some();
         Ok(Self {
             path: stage::home()?,
@@ -61,35 +61,35 @@ impl fmt::Display for Home {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Lack {
     #[error(
-        "labs are kept in {0}, where this user can't write ({1}): name another folder with {2}",
+        "labs are stored in {0}, which is not writable ({1}): set {2} to another directory",
         home, reason, home.variable
     )]
     Place { home: Home, reason: String },
     #[error(
-        "labs are kept in {0}, and no program may run from that file system (it is mounted \
-         `noexec`): name another folder with {1}", home, home.variable
+        "labs are stored in {0}, but its file system is mounted `noexec`: set {1} to another \
+         directory", home, home.variable
     )]
     Execution { home: Home },
     #[error(
-        "the file system of {0} has {1} MiB left, and the lab needs {2}: make room there, or name \
-         a folder on another one with {3}", home, free, needed, home.variable
+        "the file system of {0} has {1} MiB left, but the lab needs {2} MiB: free up space, or \
+         set {3} to a directory on another file system", home, free, needed, home.variable
     )]
     Room { home: Home, free: u64, needed: u64 },
     #[error(
-        "the file system of {0} can take {1} more files (inodes), and the lab needs {2}: remove \
-         some there, or name a folder on another one with {3}", home, free, needed, home.variable
+        "the file system of {0} has room for {1} more files (inodes), but the lab needs {2}: \
+         delete some, or set {3} to a directory on another file system", home, free, needed, home.variable
     )]
     Files { home: Home, free: u64, needed: u64 },
     #[error(
-        "this machine has {free} MiB of memory left, and the lab needs {needed}: end other \
-         programs; `kubedrill list` shows the labs that run"
+        "this machine has {free} MiB of memory left, but the lab needs {needed} MiB: close \
+         other programs; `kubedrill list` shows which labs are running"
     )]
     Memory { free: u64, needed: u64 },
-    #[error("the file system of {home} is full, and nodes can't write: make room there first")]
+    #[error("the file system of {home} is full, so the nodes can't write: free up space first")]
     Full { home: Home },
 }
 
-/// What a lab takes from its first moment on.
+/// The resources that a lab needs in order to start.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Needs {
     pub bytes: u64,
@@ -98,8 +98,7 @@ pub struct Needs {
 }
 
 impl Needs {
-    /// Measured, with some room to work in: a member of etcd has two log files of 64 MB
-    /// before anything is written.
+    /// Measured values plus some headroom. Each etcd member preallocates two WAL files of 64 MB.
     pub fn of(cluster: Cluster) -> Self {
         let nodes = cluster.node_names().len() as u64;
         let members = cluster.member_names().len() as u64;
@@ -111,14 +110,14 @@ impl Needs {
     }
 }
 
-/// The nearest folder of `home` that exists: it need not have been made yet.
+/// `home` or, if it doesn't exist yet, its closest existing ancestor.
 fn existing(home: &Path) -> &Path {
     let mut all = home.ancestors();
     all.find(|dir| dir.exists()).unwrap_or(Path::new("/"))
 }
 
 fn file_system(home: &Path) -> Option<Statvfs> {
-    // A file system that does not tell is no reason to refuse it.
+    // Don't reject a file system just because it reports no statistics.
     statvfs(existing(home)).ok()
 }
 
@@ -127,10 +126,10 @@ fn free_bytes(of: &Statvfs) -> u64 {
 }
 
 impl Home {
-    /// Whether labs can be kept here; the folder need not exist yet.
+    /// Checks that labs can be stored here. The directory need not exist yet.
     ///
     /// # Errors
-    /// This user can't write here, or nothing here may be executed.
+    /// It isn't writable, or is mounted `noexec`.
     pub fn fits(&self) -> Result<(), Lack> {
         let flags = AccessFlags::W_OK | AccessFlags::X_OK;
         if let Err(errno) = access(existing(&self.path), flags) {
@@ -146,10 +145,10 @@ impl Home {
         Ok(())
     }
 
-    /// Whether there is enough of everything.
+    /// Checks free disk space, inodes and memory.
     ///
     /// # Errors
-    /// What there is too little of.
+    /// Names the first resource that falls short.
     pub fn has_room(&self, needs: Needs) -> Result<(), Lack> {
         if let Some(found) = file_system(&self.path) {
             let free = free_bytes(&found);
@@ -161,7 +160,7 @@ impl Home {
                 });
             }
             let free = found.files_available();
-            // Some file systems make inodes as they go, and count none.
+            // File systems that allocate inodes on demand report 0.
             if found.files() > 0 && free < needs.files {
                 return Err(Lack::Files {
                     home: self.clone(),
@@ -179,11 +178,10 @@ impl Home {
         }
     }
 
-    /// How many of the labs that need `all` this has room for at a time, when they start in
-    /// this order; `limit` at most.
+    /// How many of these labs can run at once if they start in this order, up to `limit`.
     ///
     /// # Errors
-    /// There is too little for the first alone.
+    /// Not even the first one fits.
     pub fn side_by_side(
         &self,
         all: impl IntoIterator<Item = Needs>,
@@ -218,7 +216,7 @@ impl Home {
     }
 }
 
-/// Memory that programs can have, of the machine or of the container that this is.
+/// Available memory in bytes, taking a container's cgroup limit into account.
 fn free_memory() -> Option<u64> {
     let table = fs::read_to_string("/proc/meminfo").ok()?;
     let machine = available(&table)?;
@@ -232,7 +230,7 @@ fn free_memory() -> Option<u64> {
     Some(container.map_or(machine, |container| container.min(machine)))
 }
 
-/// `MemAvailable` and free swap space of `/proc/meminfo`.
+/// `MemAvailable` plus `SwapFree` from `/proc/meminfo`, in bytes.
 fn available(table: &str) -> Option<u64> {
     let kib = |name: &str| {
         let line = table.lines().find_map(|line| line.strip_prefix(name))?;
@@ -263,7 +261,7 @@ mod tests {
         let lack = home(Path::new("/proc/sys/kubedrill")).fits();
         let lack = lack.expect_err("no place").to_string();
         assert!(
-            lack.ends_with("name another folder with KUBEDRILL_HOME"),
+            lack.ends_with("set KUBEDRILL_HOME to another directory"),
             "{lack}"
         );
     }
@@ -285,7 +283,7 @@ mod tests {
                 "of memory left",
             ),
         ] {
-            // Where inodes are made as they are needed, there is no end of them.
+            // File systems that allocate inodes on demand never run out.
             let lack = home.has_room(needs).err().map(|lack| lack.to_string());
             let endless = word == "more files" && lack.is_none();
             assert!(

@@ -1,4 +1,4 @@
-//! Commands that come on standard input.
+//! Scripts on standard input.
 
 use std::{
     fs::File,
@@ -7,24 +7,24 @@ use std::{
     process::Stdio,
 };
 
-/// The commands of a file whose lines all end as on Windows, which would be others to bash, with
-/// Unix line ends; standard error says so. `None` if standard input is right as it is.
+/// If standard input is a file with Windows line endings, which bash would misread, prints a note
+/// and returns a converted copy.
 pub fn changed() -> Option<File> {
-    // A shell that can't read it says why.
+    // Leave read errors for the shell to report.
     let script = from_windows().ok().flatten();
     if script.is_some() {
-        eprintln!("The script has Windows line ends (CRLF); it is run with Unix ones.");
+        eprintln!("The script has Windows line endings (CRLF); converting them to LF.");
     }
     script
 }
 
-/// Standard input for a shell: where the shell before it stopped reading.
+/// Standard input for a shell. It continues where the previous shell stopped reading.
 pub fn for_shell(changed: Option<&File>) -> Stdio {
     let script = changed.and_then(|script| script.try_clone().ok());
     script.map_or_else(Stdio::inherit, Stdio::from)
 }
 
-/// Standard input with other line ends; `None` if they are right, or it is no file.
+/// A copy of standard input with Unix line endings; `None` if it needs none or isn't a file.
 fn from_windows() -> io::Result<Option<File>> {
     let mut stdin = File::from(io::stdin().as_fd().try_clone_to_owned()?);
     if !stdin.metadata()?.is_file() {
@@ -33,7 +33,7 @@ fn from_windows() -> io::Result<Option<File>> {
     let begin = stdin.stream_position()?;
     let mut bytes = Vec::new();
     stdin.read_to_end(&mut bytes)?;
-    // The place is the shell's, too.
+    // The shell shares this file offset.
     stdin.seek(io::SeekFrom::Start(begin))?;
     let Some(unix) = with_unix_ends(&bytes) else {
         return Ok(None);
@@ -56,7 +56,7 @@ fn with_unix_ends(bytes: &[u8]) -> Option<Vec<u8>> {
                 unix.push(b'\n');
                 any = true;
             }
-            // The last line may have no end.
+            // The last line may be unterminated.
             None if !line.ends_with(b"\n") && lines.peek().is_none() => {
                 unix.extend_from_slice(line.strip_suffix(b"\r").unwrap_or(line));
             }
@@ -77,7 +77,7 @@ mod tests {
             ("a\r\nb", Some("a\nb")),
             ("a\r\n\r\nb\r", Some("a\n\nb")),
             ("a\nb\n", None),
-            // Somebody means it.
+            // A deliberate carriage return.
             ("printf 'a\r\n'\nb\n", None),
             ("a\r\nb\n", None),
             ("a", None),

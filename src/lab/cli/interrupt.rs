@@ -1,6 +1,8 @@
-//! Ctrl-C, a closed terminal, `kill`: the lab's processes go with kubedrill, and its
-//! files too unless the learner had been let in and may want to go on. A run that
-//! `verify` started goes with all its files when that ends, however it ends.
+//! Handles Ctrl-C, a closed terminal and `kill`.
+//!
+//! The lab's processes always die with kubedrill. Its files are deleted too, unless the lab had
+//! finished starting and can be resumed. A run started by `verify` is always deleted when its
+//! parent exits.
 
 use std::{
     env,
@@ -35,44 +37,43 @@ use crate::{
     sitting,
 };
 
-/// Set to the number of the process that started this run and without which it is of
-/// no use.
+/// Environment variable with the PID of the parent that this run must not outlive.
 pub const PARENT: &str = "KUBEDRILL_PARENT";
 
-/// Set to an exit status where the program runs to remove an interrupted session, whose
-/// folder is its one argument.
+/// Environment variable that makes kubedrill delete the session directory in its only argument. The
+/// value is the status to exit with.
 const CLEAN_UP: &str = "KUBEDRILL_CLEAN_UP";
 
-/// How long cleaning up may take; what is left then goes with `kubedrill stop`.
+/// How long to keep trying to clean up. `kubedrill stop` deletes anything left over.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// How long the lab's processes may take to end before their files are removed all the same.
+/// How long to wait for the lab's processes before deleting their files anyway.
 const CHILDREN_PATIENCE: Duration = Duration::from_secs(5);
 
 /// Whether a signal is ending the program.
 static ENDING: AtomicBool = AtomicBool::new(false);
 
-/// From now on, these signals end the program in order. `kept` says how to go on with the
-/// session, or `None` if it is to be removed.
+/// Installs handlers that exit cleanly on SIGHUP, SIGINT and SIGTERM. `kept` returns instructions
+/// for resuming the session, or `None` to have it deleted.
 ///
 /// # Errors
-/// The signals can't be caught.
+/// The handlers can't be installed.
 pub fn arm(
     session: &Session,
     kept: impl Fn() -> Option<String> + Send + 'static,
 ) -> Result<(), Error> {
     let mut signals = Signals::new([SIGHUP, SIGINT, SIGTERM])
-        .map_err(|error| Error::Failed(format!("could not catch signals: {error}")))?;
+        .map_err(|error| Error::Failed(format!("could not install signal handlers: {error}")))?;
     let session = session.clone();
     let parent = env::var(PARENT).ok();
     let has_parent = parent.is_some();
-    // A shell on a node makes the terminal raw, and is killed before it can put it back.
+    // A node's shell puts the terminal in raw mode, and is killed before it can restore it.
     let terminal = tcgetattr(io::stdin()).ok();
     thread::spawn(move || {
         if let Some(signal) = signals.forever().next() {
             ENDING.store(true, Ordering::SeqCst);
             if let Some(terminal) = terminal {
-                // In the background this would stop the program.
+                // In a background job, `tcsetattr` would otherwise suspend us.
                 let _ = SigSet::from(Signal::SIGTTOU).thread_block();
                 let _ = tcsetattr(io::stdin(), SetArg::TCSANOW, &terminal);
             }
@@ -80,9 +81,9 @@ pub fn arm(
                 eprintln!();
                 error::tell(&format!("interrupted; {how}"));
             } else {
-                // The preparation goes on in other threads and would make anew what is
-                // removed. No thread outlives this. A second Ctrl-C, or a parent whose
-                // threads end one after another, must not end the cleaning up.
+                // Other threads are still setting the lab up and would recreate what we delete, so
+                // re-exec to get rid of them. Block the signals first: a second Ctrl-C, or another
+                // parent-death signal as the parent's threads exit, must not abort the cleanup.
                 let mut deaf = SigSet::empty();
                 deaf.extend([Signal::SIGHUP, Signal::SIGINT, Signal::SIGTERM]);
                 let _ = deaf.thread_block();
@@ -95,26 +96,25 @@ pub fn arm(
         }
     });
     if let Some(parent) = parent {
-        let trouble = |error| Error::Failed(format!("could not follow the parent: {error}"));
+        let trouble = |error| Error::Failed(format!("could not watch the parent process: {error}"));
         prctl::set_pdeathsig(Signal::SIGTERM).map_err(trouble)?;
         if getppid().to_string() != parent {
-            // It ended before it could be followed.
+            // The parent exited before the parent-death signal was set.
             signal::raise(Signal::SIGTERM).map_err(trouble)?;
         }
     }
     Ok(())
 }
 
-/// If a signal is ending the program, waits for that: what fails meanwhile fails
-/// because of it, and is not to be told.
+/// Blocks if a signal is ending the program, so that errors caused by the shutdown aren't reported.
 pub fn yield_to_signal() {
     while ENDING.load(Ordering::SeqCst) {
         thread::sleep(Duration::from_millis(100));
     }
 }
 
-/// The lab's processes are children of this one, which took the place of the program that
-/// began them, and end with it. As long as one is there it may make anew what is removed.
+/// Waits for the lab's processes, which are still our children after the re-exec. While one is
+/// alive, it could recreate deleted files.
 fn await_children() {
     let begun = Instant::now();
     while begun.elapsed() < CHILDREN_PATIENCE {
@@ -126,8 +126,8 @@ fn await_children() {
     }
 }
 
-/// Removes a session that was interrupted before the learner was let in, if this
-/// process was made for that; `args` are the program's. Gives the exit status.
+/// If this process was started with [`CLEAN_UP`], deletes the interrupted session in `args[1]` and
+/// returns the exit status.
 pub fn clean_up(args: &[OsString]) -> Option<u8> {
     let status = env::var(CLEAN_UP).ok()?.parse().ok()?;
     let dir = Path::new(args.get(1)?);
@@ -135,7 +135,7 @@ pub fn clean_up(args: &[OsString]) -> Option<u8> {
     let session = Session::at(home, name);
     let begun = Instant::now();
     await_children();
-    // What they began may take a little longer to end.
+    // Their descendants may take a little longer to exit.
     while session.dir().exists() && sitting::remove(&session).is_err() {
         if begun.elapsed() > PATIENCE {
             eprintln!("\nkubedrill: interrupted; `kubedrill stop {name}` cleans up");
@@ -144,7 +144,7 @@ pub fn clean_up(args: &[OsString]) -> Option<u8> {
         thread::sleep(Duration::from_millis(20));
     }
     if env::var_os(PARENT).is_some() {
-        // The home was made for this run. Only empty folders are removed.
+        // The home directory was created for this run. Remove only empty directories.
         let made = env::var_os("KUBEDRILL_HOME").map_or_else(|| home.to_owned(), PathBuf::from);
         let dirs = session.dir().ancestors().skip(1);
         for dir in dirs.take_while(|dir| dir.starts_with(&made)) {

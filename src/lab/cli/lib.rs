@@ -1,6 +1,6 @@
-//! What people meet: the verbs of `kubedrill`, progress, hints and reports.
+//! The user interface: kubedrill's commands, progress, hints and reports.
 //!
-//! Data goes to standard output, talk to standard error. Exit statuses are listed in
+//! Results go to standard output, messages to standard error. Exit statuses are listed in
 //! [`error::status`].
 #![forbid(unsafe_code)]
 
@@ -41,7 +41,7 @@ use crate::page::Page;
 pub use client::{is_on_a_node, is_word, run_on_node, run_word};
 pub use grade::inside as run_grader;
 
-/// Runs a verb; `args[0]` is the program's name. `labs` are the standard ones.
+/// Runs a command. `args[0]` is the program's name, and `labs` are the built-in labs.
 pub fn run(args: Vec<OsString>, labs: lab_format::standard::Files) -> ExitCode {
     lab_format::standard::provide(labs);
     if let Some(status) = interrupt::clean_up(&args) {
@@ -50,7 +50,7 @@ pub fn run(args: Vec<OsString>, labs: lab_format::standard::Files) -> ExitCode {
     let args = match args::Args::try_parse_from(args) {
         Ok(args) => args,
         Err(error) => {
-            // Help and version are data; everything else is talk.
+            // Help and version go to standard output, errors to standard error.
             let text = error.render().to_string();
             match error.use_stderr() {
                 true => eprint!("{}", Page::for_stderr().fold(&text)),

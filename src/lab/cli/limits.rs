@@ -1,4 +1,4 @@
-//! What a submission may use, and running it within that.
+//! Runs a script with limits on time, output, memory and disk usage.
 
 use std::{
     collections::{HashMap, HashSet},
@@ -18,27 +18,25 @@ use std::{
 
 use clap::Args;
 
-/// Limits of a run whose commands come on standard input. 0 means none.
+/// Limits for a script on standard input. 0 means no limit.
 #[derive(Debug, Clone, Copy, Default, Args)]
 pub struct Limits {
-    /// Seconds after which the commands are ended and what is there is graded; 0 for none
+    /// Stop a script after this time, then grade; 0 for no limit
     #[arg(long, value_name = "SECONDS", default_value_t = 0)]
     pub time_limit: u64,
-    /// MiB that the commands may print, after which they are ended and what is there is
-    /// graded; 0 for none
+    /// Stop a script after this much output, then grade; 0 for no limit
     #[arg(long, value_name = "MIB", default_value_t = 0)]
     pub output_limit: u64,
-    /// MiB of memory that all of the lab's processes, and files in memory, may use together,
-    /// after which the nodes are ended and nothing is graded; 0 for none
+    /// Stop the nodes without grading if their processes and in-memory files use more memory than
+    /// this; 0 for no limit
     #[arg(long, value_name = "MIB", default_value_t = 0)]
     pub memory_limit: u64,
-    /// MiB that the nodes' files may take together, after which the nodes are ended and
-    /// nothing is graded; 0 for none
+    /// Stop the nodes without grading if their files use more space than this; 0 for no limit
     #[arg(long, value_name = "MIB", default_value_t = 0)]
     pub disk_limit: u64,
 }
 
-/// Why a run was ended before its commands were done.
+/// Why a script was stopped early.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Exceeded {
     /// Seconds.
@@ -54,7 +52,7 @@ pub enum Exceeded {
 }
 
 impl Exceeded {
-    /// Whether the nodes can't be left to go on, not even to be graded.
+    /// Whether the nodes must be stopped at once, without grading.
     pub fn ends_the_nodes(self) -> bool {
         matches!(self, Self::Memory(_) | Self::Disk(_) | Self::Stopped)
     }
@@ -63,31 +61,31 @@ impl Exceeded {
 impl fmt::Display for Exceeded {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Time(seconds) => write!(f, "the commands ran for more than {seconds} s"),
-            Self::Output(mib) => write!(f, "the commands printed more than {mib} MiB"),
+            Self::Time(seconds) => write!(f, "the script ran for more than {seconds} s"),
+            Self::Output(mib) => write!(f, "the script printed more than {mib} MiB"),
             Self::Memory(mib) => {
                 write!(f, "the lab's processes used more than {mib} MiB of memory")
             }
-            Self::Disk(mib) => write!(f, "the nodes' files took more than {mib} MiB"),
+            Self::Disk(mib) => write!(f, "the nodes' files used more than {mib} MiB"),
             Self::Stopped => f.write_str("another terminal stopped the lab"),
         }
     }
 }
 
-/// How often the limits are looked at; files, which take longer, less often.
+/// How often the limits are polled. Disk usage is slower to measure and has its own interval.
 const PAUSE: Duration = Duration::from_millis(50);
 const FILES_PAUSE: Duration = Duration::from_secs(1);
 
-/// How long the last words of ended commands are waited for. What they left running may
-/// hold their streams for ever.
+/// How long to wait for remaining output after the script exits. Its background processes may keep
+/// the pipe open forever.
 const LAST_WORDS: Duration = Duration::from_millis(500);
 
-/// Runs `command` within `limits`. With a limit of its output, that goes to `out` as it
-/// comes, both streams as one; else where the command says. The files below `files` count
-/// for the disk's limit. `is_stopped` is asked every 50 ms whether to end the run.
+/// Runs `command` within `limits`. With an output limit, both of its streams are copied to `out`;
+/// otherwise they stay as configured. The disk limit applies to the directory `files`. `is_stopped`
+/// is polled every 50 ms and cancels the run.
 ///
 /// # Errors
-/// It can't be run or waited for.
+/// The command can't be spawned or waited for.
 pub fn run(
     command: &mut Command,
     limits: &Limits,
@@ -109,19 +107,19 @@ pub fn run(
         drop(end);
     }
     let mut child = command.spawn()?;
-    // This process's ends of the pipe, which would keep it open.
+    // Drop our write ends of the pipe, which would keep it open.
     command.stdout(Stdio::null()).stderr(Stdio::null());
     let (status, exceeded) = watch(&mut child, limits, files, is_stopped, &printed)?;
     // Nothing is ever sent: the channel closes when the stream has ended.
     let _ = ended.recv_timeout(LAST_WORDS);
-    // Who is quick is past a limit before it is looked at.
+    // A fast script can exceed a limit and exit between two polls.
     let exceeded = exceeded
         .or_else(|| files_over(limits, files))
         .or_else(|| output_over(limits, printed.load(Ordering::Relaxed)));
     Ok((status, exceeded))
 }
 
-/// Waits for the child's end, or ends it at the first limit.
+/// Waits for the child to exit, and kills it if it exceeds a limit.
 fn watch(
     child: &mut Child,
     limits: &Limits,
@@ -179,8 +177,7 @@ fn files_over(limits: &Limits, files: &Path) -> Option<Exceeded> {
     is_over.then_some(Exceeded::Disk(limit))
 }
 
-/// Passes on what is printed, up to the limit; what comes after is only counted. Ends
-/// when nobody holds the stream any more.
+/// Copies `stream` to `out` until end of file. Output beyond the limit is counted but discarded.
 fn copy(mut stream: impl Read, out: &mut impl Write, printed: &AtomicU64, limit: u64) {
     let mut buffer = [0; 1 << 14];
     loop {
@@ -194,20 +191,19 @@ fn copy(mut stream: impl Read, out: &mut impl Write, printed: &AtomicU64, limit:
         if limit > 0 && before > limit {
             continue;
         }
-        // Whoever reads it may be gone; the commands go on.
+        // Keep the script running even if the reader is gone.
         let _ = out.write_all(&buffer[..count]).and_then(|()| out.flush());
     }
 }
 
-/// What this process's descendants, which the nodes' processes are, hold in memory: their own,
-/// and files in memory.
+/// Memory used by our descendants, which include the nodes: resident memory plus tmpfs files.
 fn memory_bytes() -> u64 {
     let processes = descendants();
     let own: u64 = processes.iter().map(|(_, bytes)| bytes).sum();
     own + memory_files_bytes(processes.iter().map(|(pid, _)| *pid))
 }
 
-/// This process's descendants with their resident memory.
+/// The PID and resident bytes of each descendant of this process.
 fn descendants() -> Vec<(u32, u64)> {
     let mut parents: HashMap<u32, (u32, u64)> = HashMap::new();
     for entry in fs::read_dir("/proc").into_iter().flatten().flatten() {
@@ -218,7 +214,7 @@ fn descendants() -> Vec<(u32, u64)> {
         else {
             continue;
         };
-        // A process may end while it is looked at.
+        // The process may have exited in the meantime.
         let Ok(status) = fs::read_to_string(entry.path().join("status")) else {
             continue;
         };
@@ -233,7 +229,7 @@ fn descendants() -> Vec<(u32, u64)> {
     }
     let own = std::process::id();
     let descends = |mut pid: u32| {
-        // No process is further down than there are processes.
+        // Bounded, in case PID reuse has produced a cycle.
         for _ in 0..=parents.len() {
             match parents.get(&pid) {
                 Some((parent, _)) if *parent == own => return true,
@@ -247,7 +243,7 @@ fn descendants() -> Vec<(u32, u64)> {
     below.map(|(pid, (_, bytes))| (*pid, *bytes)).collect()
 }
 
-/// What the file systems in memory hold that these processes see and this one does not.
+/// Bytes used on the tmpfs mounts that these processes see and we don't.
 fn memory_files_bytes(pids: impl Iterator<Item = u32>) -> u64 {
     let mut known: HashSet<String> = memory_mounts("self").map(|(device, _)| device).collect();
     let mut namespaces = HashSet::new();
@@ -272,7 +268,7 @@ fn memory_files_bytes(pids: impl Iterator<Item = u32>) -> u64 {
     sum
 }
 
-/// The devices of the file systems in memory that a process sees, and where.
+/// The device and mount point of each tmpfs that a process sees.
 fn memory_mounts(process: &str) -> impl Iterator<Item = (String, String)> {
     let path = Path::new("/proc").join(process).join("mountinfo");
     let text = fs::read_to_string(path).unwrap_or_default();
@@ -280,7 +276,7 @@ fn memory_mounts(process: &str) -> impl Iterator<Item = (String, String)> {
     mounts.into_iter()
 }
 
-/// A line of mountinfo (proc(5)), if it is of a file system in memory.
+/// Parses a line of mountinfo (proc(5)); `None` unless it is a tmpfs.
 fn memory_mount(line: &str) -> Option<(String, String)> {
     let (mount, system) = line.split_once(" - ")?;
     if !system.starts_with("tmpfs ") {
@@ -300,7 +296,7 @@ fn memory_mount(line: &str) -> Option<(String, String)> {
     Some((device.to_owned(), plain))
 }
 
-/// What the files below `dir` take, as soon as it is known to be more than `enough`.
+/// The disk usage of `dir`. Stops counting once it exceeds `enough`.
 fn disk_bytes(dir: &Path, enough: u64) -> u64 {
     const BLOCK_BYTES: u64 = 512;
     let mut sum = 0;
@@ -328,7 +324,7 @@ mod tests {
 
     use super::*;
 
-    /// What a person would have seen.
+    /// Captures the output.
     #[derive(Clone, Default)]
     struct Screen(Arc<Mutex<Vec<u8>>>);
 
@@ -363,7 +359,7 @@ mod tests {
         assert!(text.contains("out\n") && text.contains("err\n"), "{text}");
         assert_eq!((done, exceeded), (true, None));
 
-        // What is left running does not keep a run from its end.
+        // Background processes don't keep the run from finishing.
         let (text, done, exceeded) = shell("sleep 5 & echo $!", none, here);
         Command::new("kill")
             .arg(text.trim())
@@ -414,7 +410,7 @@ mod tests {
         );
         assert_eq!(stopped.expect("sleep runs").1, Some(Exceeded::Stopped));
 
-        // Who is done before anyone looks.
+        // Scripts that exit before the first poll.
         let quick = format!("head -c 2M /dev/zero >{}", here.join("g").display());
         let (_, _, exceeded) = shell(&quick, limits, here);
         assert_eq!(exceeded, Some(Exceeded::Disk(1)));

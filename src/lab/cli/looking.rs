@@ -1,5 +1,4 @@
-//! A line that says what is being looked at, or prepared, while that takes long: on a terminal only, and
-//! gone when it is over.
+//! A progress line for slow operations. It appears only on a terminal and is erased afterwards.
 
 use std::{
     io::{self, IsTerminal, Write},
@@ -8,13 +7,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Nobody takes a shorter silence for trouble.
+/// The delay before the line appears.
 const SILENCE: Duration = Duration::from_millis(500);
 const BETWEEN: Duration = Duration::from_millis(200);
-/// The width where the terminal does not say.
+/// The width to assume if the terminal reports none.
 const COLUMNS: usize = 80;
 
-/// Shows the line from half a second on, until it is dropped.
+/// Shows the progress line after half a second, until dropped.
 pub struct Looking {
     tell: Option<Sender<String>>,
     shown: Option<JoinHandle<()>>,
@@ -61,10 +60,10 @@ impl Looking {
         }
     }
 
-    /// What is being looked at from now on.
+    /// Sets the name of the current step.
     pub fn at(&self, what: &str) {
         if let Some(tell) = &self.tell {
-            // Who shows it ends after this only.
+            // The receiving thread outlives the sender.
             let _ = tell.send(what.to_owned());
         }
     }
@@ -79,7 +78,7 @@ impl Drop for Looking {
     }
 }
 
-/// The line, cut so that it never breaks: only one line can be overwritten.
+/// Formats the line, truncated so that it never wraps: `\r` can overwrite only one row.
 fn line(doing: &str, what: &str, seconds: u64, columns: usize) -> String {
     let (before, after) = (format!("{doing}: "), format!(" … {seconds} s"));
     let taken = before.chars().count() + after.chars().count() + 1;

@@ -1,4 +1,4 @@
-//! Which commands of a script leave everything as it is, as far as their words tell.
+//! Recognises shell commands without side effects, for `verify --incomplete`.
 
 const LOOKS: &str = "it only looks";
 const WAITS: &str = "it only waits";
@@ -45,14 +45,13 @@ const LOOKING: &[&str] = &[
     "which",
 ];
 
-/// Words of bash before a command, and those that stand alone.
+/// Bash keywords that precede a command or stand alone.
 const KEYWORDS: &[&str] = &[
     "!", "do", "done", "elif", "else", "fi", "if", "then", "time", "until", "while", "{", "}",
 ];
 
-/// Why nothing is missed where a command is left out: it only looks, or it only waits.
-/// `None` for one that may change something, also in a part of it: in a loop, behind a pipe,
-/// on another node.
+/// Why omitting `command` can't affect the grade: it only looks, or it only waits. `None` if any
+/// part of it may have side effects, including in a loop, in a pipeline or over ssh.
 pub fn leaves_all_as_it_is(command: &str) -> Option<&'static str> {
     match of_parts(command)? {
         Part::Nothing => None,
@@ -61,7 +60,7 @@ pub fn leaves_all_as_it_is(command: &str) -> Option<&'static str> {
     }
 }
 
-/// The most that a part of the command does, if none may change something.
+/// The highest [`Part`] among the simple commands; `None` if one may have side effects.
 fn of_parts(command: &str) -> Option<Part> {
     let mut most = Part::Nothing;
     for piece in pieces(command) {
@@ -70,10 +69,10 @@ fn of_parts(command: &str) -> Option<Part> {
     Some(most)
 }
 
-/// What does not change anything, the less before the more.
+/// Kinds of commands without side effects, in ascending order.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Part {
-    /// Words of bash alone.
+    /// Only bash keywords.
     Nothing,
     Looks,
     Waits,
@@ -83,7 +82,7 @@ enum Part {
 #[derive(Default)]
 struct Piece {
     text: String,
-    /// What of it stands in no quotes.
+    /// The unquoted part of `text`.
     bare: String,
 }
 
@@ -98,12 +97,12 @@ impl Piece {
     }
 }
 
-/// The simple commands that a command is made of. Substitutions are pieces of their own, and so
-/// is what comes behind one.
+/// Splits a command into simple commands. A command substitution is a separate piece, and so is the
+/// text after it.
 fn pieces(command: &str) -> Vec<Piece> {
     let command = command.replace("2>&1", "").replace("\\\n", " ");
     let mut pieces = vec![Piece::default()];
-    // The quotes that are open around the substitutions that are.
+    // For each open substitution, the quote that encloses it.
     let mut quotes = Vec::new();
     let (mut quote, mut before) = (None, ' ');
     for letter in command.chars() {
@@ -126,7 +125,7 @@ fn pieces(command: &str) -> Vec<Piece> {
                 true
             }
             (None, ')') => {
-                // The end of a pattern of `case` has no beginning.
+                // A `case` pattern has no opening parenthesis.
                 quote = quotes.pop().flatten();
                 true
             }
@@ -146,7 +145,7 @@ fn pieces(command: &str) -> Vec<Piece> {
     pieces
 }
 
-/// `None` for what may change something.
+/// Classifies a simple command; `None` if it may have side effects.
 fn of_piece(piece: &Piece) -> Option<Part> {
     if piece.writes_a_file() {
         return None;
@@ -166,7 +165,7 @@ fn of_piece(piece: &Piece) -> Option<Part> {
     let is_prefix = |word: &&&str| matches!(**word, "sudo" | "-i" | "-E") || word.contains('=');
     let prefixes = words.iter().take_while(is_prefix).count();
     if prefixes > 0 && prefixes == words.len() {
-        // A variable that something else may need.
+        // An assignment, which later commands may depend on.
         return None;
     }
     let [first, rest @ ..] = &words[prefixes..] else {
@@ -185,19 +184,19 @@ fn of_piece(piece: &Piece) -> Option<Part> {
     of_program(first, rest)
 }
 
-/// A command on another node: what it is there.
+/// Classifies the remote command of `ssh -n NODE COMMAND`.
 fn of_ssh(part: &str) -> Option<Part> {
     let at_node = part.split_once("-n")?.1.trim_start();
     let there = at_node.split_once(char::is_whitespace)?.1.trim();
     match of_parts(there.trim_matches(['"', '\'']))? {
-        // Words that are no command say nothing of what they do there.
+        // No recognisable command, so assume side effects.
         Part::Nothing => None,
         more => Some(more),
     }
 }
 
-/// Flags that take a value as the next word, by program. Others have theirs behind `=`, or come
-/// after the verb.
+/// For each program, the flags whose value is a separate argument. Other flags use `=` or follow
+/// the subcommand.
 const WITH_VALUE: &[(&str, &[&str])] = &[
     (
         "kubectl",
@@ -245,7 +244,7 @@ const WITH_VALUE: &[(&str, &[&str])] = &[
     ("kubeadm", &["--kubeconfig", "--rootfs", "-v"]),
 ];
 
-/// The words of a command that are neither flags nor their values: its verb comes first.
+/// The positional arguments, starting with the subcommand.
 fn verbs<'a>(program: &str, rest: &[&'a str]) -> Vec<&'a str> {
     let known = WITH_VALUE.iter().find(|(name, _)| *name == program);
     let with_value = known.map_or(&[][..], |(_, flags)| flags);
@@ -265,7 +264,7 @@ fn of_program(first: &str, rest: &[&str]) -> Option<Part> {
     let looks = match first {
         "sleep" => return Some(Part::Waits),
         "kubectl" | "k" => return of_kubectl(rest),
-        // Labs with many members call etcdctl by a function of that name.
+        // Labs with several members wrap etcdctl in a shell function named `etcd`.
         "etcd" | "etcdctl" | "etcdutl" => {
             let verbs = verbs("etcdctl", rest);
             match verbs[..] {
@@ -333,7 +332,7 @@ fn of_program(first: &str, rest: &[&str]) -> Option<Part> {
 }
 
 fn of_kubectl(rest: &[&str]) -> Option<Part> {
-    // What is only tried changes nothing.
+    // A dry run changes nothing.
     if rest
         .iter()
         .any(|word| matches!(*word, "--dry-run=client" | "--dry-run=server"))
@@ -406,7 +405,7 @@ mod tests {
             ("case $a in b) ls;; esac", looks),
             ("etcdctl member list | tee /root/members", None),
             ("etcdctl snapshot save /a", None),
-            // The verb counts, not a word that looks like one.
+            // Only the subcommand counts, not an argument that looks like one.
             ("kubectl rollout undo deploy/a", None),
             ("kubectl rollout status deploy/a", waits),
             ("kubectl -n kube-system rollout history deploy/a", looks),

@@ -1,4 +1,4 @@
-//! The page that text is printed on: colour or not, and how wide its lines may be.
+//! Terminal size, colour support and word wrapping.
 
 use std::{
     io::{self, IsTerminal},
@@ -9,22 +9,22 @@ use crate::paint::Paint;
 
 /// Longer lines are hard to read, however wide the terminal is.
 const WIDEST: usize = 92;
-/// Narrower lines would break in nearly every word.
+/// Narrower lines would wrap after nearly every word.
 const NARROWEST: usize = 24;
 /// Terminals with fewer rows scroll.
 const FEWEST: usize = 8;
-/// A piece of code between backquotes that is longer may be broken at its spaces.
+/// Code in backticks is kept on one line up to this length.
 const LONGEST_CODE: usize = 60;
-/// Lines that are indented so far stand as they are written.
+/// Lines indented by at least this much are printed verbatim.
 const VERBATIM: usize = 4;
 
 /// How text is printed.
 #[derive(Debug, Clone, Copy)]
 pub struct Page {
     pub paint: Paint,
-    /// Columns of the terminal; `None` if it is none, and lines stay as they are written.
+    /// The terminal's width; `None` if the output is not a terminal, which disables wrapping.
     pub columns: Option<usize>,
-    /// Rows of the terminal; `None` if it is none or everything is to be printed.
+    /// The terminal's height; `None` disables truncation.
     pub rows: Option<usize>,
 }
 
@@ -49,12 +49,12 @@ impl Page {
         }
     }
 
-    /// The same page, however long the text is: nothing is cut.
+    /// The same page with unlimited height.
     pub fn whole(self) -> Self {
         Self { rows: None, ..self }
     }
 
-    /// The page without `lines` that are printed besides.
+    /// The same page with `lines` rows reserved for other output.
     pub fn less(self, lines: usize) -> Self {
         Self {
             rows: self.rows.map(|rows| rows.saturating_sub(lines)),
@@ -62,7 +62,7 @@ impl Page {
         }
     }
 
-    /// How many lines are in view above the prompt; `None` for any number.
+    /// How many lines fit above the prompt; `None` if unlimited.
     pub fn room(self) -> Option<usize> {
         self.rows.map(|rows| rows.saturating_sub(1).max(FEWEST))
     }
@@ -72,8 +72,8 @@ impl Page {
         Some(columns.clamp(NARROWEST, WIDEST))
     }
 
-    /// `words` behind `first`, and on further lines behind `rest`. `first` is as wide as
-    /// `rest` but may have colours. Without a width it is one line.
+    /// Wraps `words` with a hanging indent: `first` precedes the first line and `rest` the others.
+    /// Both must have the same visible width; only `first` may be coloured.
     pub fn hang(self, first: &str, rest: &str, words: &str) -> String {
         let Some(width) = self.width() else {
             return format!("{first}{words}");
@@ -97,8 +97,7 @@ impl Page {
         text
     }
 
-    /// Breaks the lines that are wider than the page between words, and indents what follows as
-    /// deep as the line's last column begins.
+    /// Wraps the long lines of a table, aligning continuation lines with the last column.
     pub fn fold(self, text: &str) -> String {
         let Some(width) = self.width() else {
             return text.to_owned();
@@ -113,8 +112,7 @@ impl Page {
         text.split('\n').map(fold).collect::<Vec<_>>().join("\n")
     }
 
-    /// A line that stays in one piece, as a command has to; one that is wider than the page is
-    /// continued as bash allows it, so that it can be copied all the same.
+    /// Wraps a shell command with backslashes, so that it can still be copied and run.
     pub fn command(self, indent: &str, line: &str) -> String {
         let Some(columns) = self.columns.map(|columns| columns.max(NARROWEST)) else {
             return format!("{indent}{line}");
@@ -125,7 +123,7 @@ impl Page {
         let start = column;
         for (at, word) in words_of_bash(line.trim_start()).into_iter().enumerate() {
             let length = word.chars().count();
-            // A space, the word, and what continues the line behind it.
+            // Leave room for a space, the word and a trailing ` \`.
             if at > 0 && column > start && column + 1 + length + 2 > columns {
                 text += &format!(" \\\n{first}  ");
                 column = start + 2;
@@ -139,8 +137,8 @@ impl Page {
         text
     }
 
-    /// A text of paragraphs, lists and indented blocks, behind `indent`. Paragraphs and list
-    /// items are filled anew, blocks stay; without a width everything stays.
+    /// Indents `text` and reflows its paragraphs and list items, but not its indented blocks. If
+    /// the page has no width, only indents.
     pub fn text(self, indent: &str, text: &str) -> String {
         if self.columns.is_none() {
             let lines = text.trim().lines();
@@ -156,7 +154,7 @@ impl Page {
             let depth = line.len() - line.trim_start().len();
             let mark = marker(words);
             match &mut open {
-                // What follows a list's item belongs to it as deep as its words begin.
+                // A line aligned with the text of the open paragraph or item continues it.
                 Some(paragraph)
                     if !words.is_empty() && mark.is_empty() && depth == paragraph.hang =>
                 {
@@ -184,11 +182,11 @@ impl Page {
     }
 }
 
-/// What is filled as one.
+/// A paragraph or list item to reflow.
 struct Paragraph {
-    /// The list's mark with the spaces around it; nothing outside of a list.
+    /// The list marker with its surrounding spaces; empty outside a list.
     first: String,
-    /// Where further lines begin.
+    /// The indent of continuation lines.
     hang: usize,
     words: String,
 }
@@ -200,7 +198,7 @@ impl Paragraph {
     }
 }
 
-/// The words of a command line, separated by one space each; one in quotes is whole.
+/// Splits a command line at every unquoted space.
 fn words_of_bash(line: &str) -> Vec<&str> {
     let (mut words, mut begin, mut quote) = (Vec::new(), 0, None);
     let mut before = ' ';
@@ -220,7 +218,7 @@ fn words_of_bash(line: &str) -> Vec<&str> {
     words
 }
 
-/// `- `, `* ` or `1. ` at the beginning of a line; nothing if it begins no list's item.
+/// The list marker (`- `, `* ` or `1. `) that starts `line`; empty if there is none.
 fn marker(line: &str) -> &str {
     if line.starts_with("- ") || line.starts_with("* ") {
         return &line[..2];
@@ -232,7 +230,7 @@ fn marker(line: &str) -> &str {
     }
 }
 
-/// The words of a paragraph; short code between backquotes is one, so that it can be copied.
+/// Splits a paragraph into words. Short code in backticks stays together, so it can be copied.
 fn pieces(words: &str) -> Vec<String> {
     let all: Vec<&str> = words.split_whitespace().collect();
     let is_open = |text: &str| text.matches('`').count() % 2 == 1;
@@ -294,7 +292,7 @@ A paragraph whose lines were
   - two
   1. first and more";
         assert_eq!(page(32).text("  ", TEXT), filled);
-        // Nobody's terminal: as written.
+        // Without a terminal, the text is unchanged.
         let plain = Page {
             columns: None,
             ..page(1)

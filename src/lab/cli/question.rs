@@ -1,21 +1,21 @@
-//! Questions to a person at a terminal. Only an answer is taken for one: whoever types
-//! something else meant it for another program, and is asked again.
+//! Interactive prompts. Unrecognised input was probably meant for another program, so it repeats
+//! the question instead of selecting the default.
 
 use std::io::{self, BufRead, Write};
 
 use crate::page::Page;
 
-/// What an answer may be: its first letter, its word.
+/// A possible answer: its letter and its full text.
 pub type Choice = (char, &'static str);
 
-/// Asks until one of `choices` is given, by its letter or its word; an empty line means the
-/// first. Gives its place, or `None` if the input ended.
+/// Asks until the user picks one of `choices`; an empty line picks the first. Returns its index, or
+/// `None` at the end of input.
 pub fn ask(question: &str, choices: &[Choice]) -> Option<usize> {
     let question = Page::for_stdout().hang("", "", question.trim_end());
     ask_of(&mut io::stdin().lock(), &format!("{question} "), choices)
 }
 
-/// Asks for a yes or a no; an empty line, and no answer at all, mean no.
+/// Asks a yes-or-no question. An empty line and the end of input mean no.
 pub fn sure(question: &str) -> bool {
     ask(&format!("{question} [y/N]"), &[('n', "no"), ('y', "yes")]) == Some(1)
 }

@@ -1,19 +1,19 @@
-//! A lab's script as the commands that a person would type one after the other.
+//! Splits a lab's script into the commands that a student would type.
 
-/// What is said, and what is typed then.
+/// A comment and the commands that follow it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Step {
-    /// Comments above the commands, a line each.
+    /// The lines of the comment.
     pub words: Vec<String>,
     /// Each may span lines: a continued line, a loop, a here-document.
     pub commands: Vec<String>,
 }
 
-/// How a comment starts that says why the commands below it are not graded.
+/// The prefix of a comment that explains why the commands below it aren't graded.
 const OPTIONAL: &str = "optional:";
 
 impl Step {
-    /// Why a solution is as good without the step's commands, if its script says so.
+    /// The reason given in the step's `optional:` comment, if it has one.
     pub fn optional(&self) -> Option<String> {
         let at = self
             .words
@@ -25,7 +25,7 @@ impl Step {
     }
 }
 
-/// Splits a script. Comments are words about what follows; empty lines say nothing.
+/// Splits a script into steps. Each comment block starts a new one; blank lines are ignored.
 pub fn steps(script: &str) -> Vec<Step> {
     let mut steps: Vec<Step> = Vec::new();
     let mut open = false;
@@ -91,16 +91,16 @@ fn is_open(command: &str) -> bool {
 
 #[derive(Default)]
 struct Scan {
-    /// Compound commands that have begun and not ended.
+    /// The nesting depth of compound commands.
     depth: usize,
     /// The quote that is open.
     quote: Option<char>,
     /// The last line ended with a backslash.
     continued: bool,
-    /// The last line ended with a pipe or with `&&`, after which another command comes.
+    /// The last line ended with `|`, `||` or `&&`.
     joined: bool,
-    /// Here-documents whose text comes after this line: how each ends, and whether tabs
-    /// before that do not count.
+    /// Here-documents that start after this line: the delimiter, and whether leading tabs are
+    /// stripped (`<<-`).
     documents: Vec<(String, bool)>,
 }
 
@@ -108,7 +108,7 @@ impl Scan {
     fn line(&mut self, line: &str) {
         let mut begins = !self.continued;
         self.continued = false;
-        // The last letters outside quotes that are no white space.
+        // The last two characters, ignoring whitespace and comments.
         let mut last = [' ', ' '];
         let mut word = String::new();
         let mut letters = line.chars().peekable();
@@ -152,7 +152,7 @@ impl Scan {
         self.joined = self.quote.is_none() && (last[1] == '|' || last == ['&', '&']);
     }
 
-    /// Counts a word; true if a command may begin after it.
+    /// Updates the nesting depth for `word`. Returns whether a command can start after it.
     fn word(&mut self, word: &str, begins: bool) -> bool {
         if !begins {
             return false;
@@ -160,14 +160,14 @@ impl Scan {
         match word {
             "do" | "if" | "case" | "{" => self.depth += 1,
             "done" | "fi" | "esac" | "}" => self.depth = self.depth.saturating_sub(1),
-            // The loop is open from `do` on; without it the line before is continued.
+            // These don't change the depth: a loop is counted from its `do`.
             "while" | "until" | "then" | "else" | "elif" | "!" | "time" => {}
             _ => return false,
         }
         word != "case"
     }
 
-    /// The rest of `<<`: a here-document's end, unless a here-string follows.
+    /// Reads a here-document's delimiter after `<<`. Ignores here-strings (`<<<`).
     fn document(&mut self, letters: &mut std::iter::Peekable<std::str::Chars<'_>>) {
         if letters.next_if_eq(&'<').is_some() {
             return;

@@ -1,6 +1,7 @@
-//! Answers `check`, `task`, `hint` of the nodes and of other terminals.
+//! Serves `check`, `task`, `hint` and the other lab commands to nodes and other terminals.
 //!
-//! One request and one answer a connection, each a line of JSON.
+//! Each connection carries one request, any number of progress updates and one answer, each a line
+//! of JSON.
 
 use std::{
     fs,
@@ -30,28 +31,28 @@ use crate::{
     stage::Stage,
 };
 
-/// What is asked.
+/// A lab command, and the terminal that it was typed in.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Request {
-    /// `check`, `task`, `hint`, those of exams, and from the host `reset` and `stop`.
+    /// `check`, `task`, `hint`, an exam command, or `reset` or `stop` from the host.
     pub word: String,
-    /// The task that is meant, or the lab to go to.
+    /// The argument: a task, or the lab for `goto`.
     pub task: Option<String>,
     pub json: bool,
     pub color: bool,
-    /// Columns of the terminal that the answer is for.
+    /// The width of the client's terminal; `None` disables wrapping.
     #[serde(default)]
     pub columns: Option<usize>,
-    /// Rows of that terminal; absent if the answer may have any length.
+    /// Its height; `None` disables truncation.
     #[serde(default)]
     pub rows: Option<usize>,
-    /// Whether a person is there who can be asked.
+    /// Whether the client can ask the user for confirmation.
     #[serde(default)]
     pub can_ask: bool,
 }
 
 impl Request {
-    /// A word whose answer goes to standard output.
+    /// A request whose answer will be printed to standard output.
     pub fn new(word: &str, task: Option<String>) -> Self {
         let page = Page::for_stdout();
         Self {
@@ -66,14 +67,14 @@ impl Request {
     }
 }
 
-/// What comes before an answer, a line each.
+/// A progress update, sent before the answer.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Progress {
-    /// What is being looked at.
+    /// The name of the running check.
     pub looking: String,
 }
 
-/// What is answered.
+/// The result of a request.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Answer {
     pub status: u8,
@@ -81,7 +82,7 @@ pub struct Answer {
     pub text: String,
     /// For standard error.
     pub trouble: String,
-    /// To be answered with yes before the word does what it says; empty for nothing.
+    /// A question that the user must confirm before the command takes effect; empty if none.
     #[serde(default)]
     pub question: String,
 }
@@ -95,21 +96,21 @@ impl Answer {
     }
 }
 
-/// What another terminal wants of the kubedrill that runs the lab.
+/// State shared between the request handler and the thread that runs the lab.
 #[derive(Debug, Default)]
 pub struct Wishes {
     pub reset: AtomicBool,
     pub stop: AtomicBool,
-    /// Whether the lab's commands come from a script, which can't begin again.
+    /// Whether the lab is running a script, which can't start over.
     is_script: bool,
-    /// There while the lab is one of an exam.
+    /// `None` outside an exam.
     pub clock: Option<Clock>,
-    /// The grade that `check` told last, if it was asked.
+    /// The report from the last `check` of the whole lab, if any.
     told: Mutex<Option<Report>>,
 }
 
 impl Wishes {
-    /// Those of a lab of an exam.
+    /// The state for a lab in an exam.
     pub fn exam(clock: Clock) -> Self {
         Self {
             clock: Some(clock),
@@ -117,7 +118,7 @@ impl Wishes {
         }
     }
 
-    /// Those of a lab whose commands come on standard input.
+    /// The state for a lab that runs a script from standard input.
     pub fn script() -> Self {
         Self {
             is_script: true,
@@ -125,20 +126,19 @@ impl Wishes {
         }
     }
 
-    /// Whether `report` says nothing that the last `check` did not.
+    /// Whether `report` has nothing new compared with the last `check`.
     pub fn was_told(&self, report: &Report) -> bool {
         let told = self.told.lock();
         told.is_ok_and(|told| told.as_ref().is_some_and(|told| told.says_as_much(report)))
     }
 
-    /// Whether the shell shall end.
+    /// Whether a reset or a stop was requested.
     pub fn any(&self) -> bool {
         self.reset.load(Ordering::SeqCst) || self.stop.load(Ordering::SeqCst)
     }
 }
 
-/// A path for a socket that is never too long for the kernel: it goes through this
-/// process's handle of the folder.
+/// A path to `name` through `/proc/self/fd`, which always fits the length limit for socket paths.
 fn short(dir: &fs::File, name: &str) -> std::path::PathBuf {
     use std::os::fd::AsRawFd;
     Path::new("/proc/self/fd")
@@ -146,10 +146,10 @@ fn short(dir: &fs::File, name: &str) -> std::path::PathBuf {
         .join(name)
 }
 
-/// Connects to the kubedrill that serves `socket`.
+/// Connects to the lab at `socket`.
 ///
 /// # Errors
-/// Nobody serves it.
+/// Nothing is listening.
 pub fn connect(socket: &Path) -> io::Result<UnixStream> {
     let dir = fs::File::open(socket.parent().unwrap_or(Path::new("/")))?;
     let name = socket
@@ -159,10 +159,10 @@ pub fn connect(socket: &Path) -> io::Result<UnixStream> {
     UnixStream::connect(short(&dir, name))
 }
 
-/// Serves until `done`; errors of one connection end that connection only.
+/// Creates the lab's non-blocking listening socket.
 ///
 /// # Errors
-/// The socket can't be made.
+/// The socket can't be created.
 pub fn listen(socket: &Path) -> Result<UnixListener, Error> {
     let io = |what| {
         move |source| Error::Io {
@@ -172,16 +172,17 @@ pub fn listen(socket: &Path) -> Result<UnixListener, Error> {
         }
     };
     let dir = fs::File::open(socket.parent().unwrap_or(Path::new("/"))).map_err(io("open"))?;
-    // Left by a kubedrill that was killed.
+    // A killed kubedrill may have left a stale socket.
     let _ = fs::remove_file(socket);
-    let listener = UnixListener::bind(short(&dir, "lab.sock")).map_err(io("make"))?;
-    // A node's root is another user to the host.
-    fs::set_permissions(socket, fs::Permissions::from_mode(0o777)).map_err(io("open up"))?;
+    let listener = UnixListener::bind(short(&dir, "lab.sock")).map_err(io("create"))?;
+    // A node's root is a different user on the host.
+    fs::set_permissions(socket, fs::Permissions::from_mode(0o777))
+        .map_err(io("set the permissions of"))?;
     listener.set_nonblocking(true).map_err(io("listen on"))?;
     Ok(listener)
 }
 
-/// Answers what comes until `done` is set.
+/// Serves requests until `done` is set. An error ends only its own connection.
 pub fn serve(listener: &UnixListener, stage: &Stage, wishes: &Wishes, done: &AtomicBool) {
     while !done.load(Ordering::SeqCst) {
         match listener.accept() {
@@ -205,7 +206,7 @@ fn answer(mut stream: UnixStream, stage: &Stage, wishes: &Wishes) -> io::Result<
         };
         if let Ok(mut line) = serde_json::to_vec(&progress) {
             line.push(b'\n');
-            // Who went away is told nothing.
+            // The client may have disconnected.
             let _ = (&stream).write_all(&line);
         }
     };
@@ -236,7 +237,7 @@ fn respond(
     let text = match request.word.as_str() {
         word if clock::leaves(word) => {
             return Err(Error::Usage(format!(
-                "`{word}` is a word of exams; in a lab, `exit` leaves and grades"
+                "`{word}` works only in an exam; use `exit` to leave and grade this lab"
             )));
         }
         "check" => return check(request, stage, wishes, page, looking),
@@ -244,23 +245,24 @@ fn respond(
         "hint" => hint(stage, request.task.as_deref(), page)?,
         "words" => words(
             "lab",
-            "`task`, `hint` and `check`, and `exit` leaves and grades",
+            "`task`, `hint` and `check`; `exit` leaves and grades",
             page,
         ),
         "reset" if wishes.is_script => {
             return Err(Error::Usage(
-                "this lab runs a script, which can't start over; `kubedrill stop` ends it".into(),
+                "this lab is running a script and can't start over; `kubedrill stop` stops it"
+                    .into(),
             ));
         }
         "reset" => {
             wishes.reset.store(true, Ordering::SeqCst);
-            "The lab begins again.\n".into()
+            "The lab is starting over.\n".into()
         }
         "stop" => {
             wishes.stop.store(true, Ordering::SeqCst);
             String::new()
         }
-        other => return Err(Error::Usage(format!("`{other}` is no word of a lab"))),
+        other => return Err(Error::Usage(format!("unknown lab command `{other}`"))),
     };
     Ok(Answer::says(text))
 }
@@ -278,7 +280,7 @@ fn check(
         .map(|wanted| find(&stage.lab, wanted));
     let wanted = wanted.transpose()?;
     let report = stage.check(looking)?;
-    // A grade that can't be kept is told all the same.
+    // Show the grade even if it can't be saved.
     let pace = stage.remember(&report);
     let trouble = pace.as_ref().err().map_or(String::new(), Error::to_string);
     if let (None, Ok(mut told)) = (wanted, wishes.told.lock()) {
@@ -303,10 +305,10 @@ fn check(
     })
 }
 
-/// The task that is meant by its id or its number.
+/// Finds a task by id or number.
 ///
 /// # Errors
-/// There is none.
+/// There is no such task.
 fn find<'a>(lab: &'a Lab, wanted: &str) -> Result<&'a Task, Error> {
     let tasks = &lab.tasks;
     let by_id = tasks.iter().find(|task| task.id == wanted);
@@ -319,7 +321,10 @@ fn find<'a>(lab: &'a Lab, wanted: &str) -> Result<&'a Task, Error> {
         let near = lab_format::diagnostic::nearest(wanted, &ids);
         Error::Usage(match near {
             Some(near) => format!("there is no task `{wanted}`; did you mean `{near}`?"),
-            None => format!("there is no task `{wanted}`; there are {}", ids.join(", ")),
+            None => format!(
+                "there is no task `{wanted}`; choose from {}",
+                ids.join(", ")
+            ),
         })
     })
 }
@@ -349,7 +354,7 @@ fn task(
             Err(_) if wanted == ALL => asked.everything(),
             Err(_) if wanted == REVIEW && is_solved() => page.text("", &lab.review) + "\n",
             Err(_) if wanted == REVIEW => {
-                let words = "the review is for those who have solved the lab; `check` tells";
+                let words = "the review is available once `check` shows that the lab is solved";
                 return Err(Error::Usage(words.into()));
             }
             Err(error) => return Err(error),
@@ -357,20 +362,20 @@ fn task(
     })
 }
 
-/// What `task` takes besides tasks.
+/// The special arguments of `task`.
 const ALL: &str = "all";
 const REVIEW: &str = "review";
 
-/// Which words there are on a node.
+/// The help text that lists a node's commands.
 fn words(of: &str, words: &str, page: Page) -> String {
     let text = format!(
-        "This is a node of the {of}. Its words are {words}. Everything else of kubedrill is typed \
-         in another terminal of your own machine."
+        "This is a node of the {of}. Here you can use {words}. Run all other kubedrill commands \
+         in another terminal on your own machine."
     );
     page.text("", &text) + "\n"
 }
 
-/// Answers a word in an exam, where nothing is graded and nobody helps.
+/// Handles a request during an exam, which has no `check` and no `hint`.
 fn exam_word(request: &Request, stage: &Stage, clock: &Clock, page: Page) -> Result<Answer, Error> {
     match request.word.as_str() {
         "task" => {
@@ -378,7 +383,7 @@ fn exam_word(request: &Request, stage: &Stage, clock: &Clock, page: Page) -> Res
             Ok(Answer::says(text))
         }
         "words" => {
-            let known = "`task`, `next`, `skip`, `goto` and `finish`; `exit` is a break";
+            let known = "`task`, `next`, `skip`, `goto` and `finish`; `exit` takes a break";
             Ok(Answer::says(words("exam", known, page)))
         }
         word if clock::leaves(word) => {
@@ -393,16 +398,16 @@ fn exam_word(request: &Request, stage: &Stage, clock: &Clock, page: Page) -> Res
             })
         }
         word => Err(Error::Usage(format!(
-            "there is no `{word}` in an exam: it is graded at its end. `next` goes on, \
-             `finish` ends it."
+            "there is no `{word}` in an exam: it is graded at the end. `next` opens the next \
+             lab, `finish` ends the exam."
         ))),
     }
 }
 
-/// A grade as JSON, with a line's end.
+/// A report as JSON, with a trailing newline.
 ///
 /// # Errors
-/// Never, for a report; the serializer's signature has one.
+/// Serialization fails, which doesn't happen for a report.
 pub fn json(report: &Report) -> Result<String, Error> {
     let mut text =
         serde_json::to_string_pretty(report).map_err(|error| Error::Failed(error.to_string()))?;
@@ -410,7 +415,7 @@ pub fn json(report: &Report) -> Result<String, Error> {
     Ok(text)
 }
 
-/// The exit status that a grade stands for.
+/// The exit status for a report.
 pub fn grade_status(report: &Report) -> u8 {
     if report.solved() {
         status::DONE
@@ -421,7 +426,7 @@ pub fn grade_status(report: &Report) -> u8 {
     }
 }
 
-/// The same of one task.
+/// The exit status for a single task.
 fn task_status(task: &TaskReport) -> u8 {
     match (task.solved(), task.failed()) {
         (true, _) => status::DONE,
@@ -433,12 +438,12 @@ fn task_status(task: &TaskReport) -> u8 {
 fn hint(stage: &Stage, wanted: Option<&str>, page: Page) -> Result<String, Error> {
     let mut record = stage.session.load()?;
     let Some(wanted) = wanted else {
-        let mut text = String::from("Hints, `hint TASK` takes the next one:\n\n");
+        let mut text = String::from("`hint TASK` shows the next hint for a task:\n\n");
         for task in &stage.lab.tasks {
             let taken = record.hints.get(&task.id).copied().unwrap_or(0);
             let next = render::next_hint(task, taken);
             let all = task.hints.len();
-            text += &format!("  {:<12} {taken} of {all} taken{next}\n", task.id);
+            text += &format!("  {:<12} {taken} of {all} used{next}\n", task.id);
         }
         return Ok(text);
     };

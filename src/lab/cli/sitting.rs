@@ -1,13 +1,12 @@
-//! An exam that somebody sits: what is kept of it between two labs and across an
-//! interruption.
+//! The state of an exam in progress, saved between labs and across interruptions.
 //!
 //! ```text
 //! <home>/exams/sessions/<pack>/
-//!   exam.json      what is below in [`Sitting`]
+//!   exam.json      the [`Sitting`]
 //!   lock           held by the kubedrill that runs the exam
-//!   sessions/…     those of its labs
+//!   sessions/…     the sessions of its labs
 //! <home>/exams/reports/<pack>.json
-//!                  the grade of the last one that came to its end
+//!                  the report of the last finished attempt
 //! ```
 
 use std::{collections::BTreeMap, fs, io, path::Path, path::PathBuf, time::Duration};
@@ -26,33 +25,33 @@ use crate::{
     stage,
 };
 
-/// What an exam remembers.
+/// The saved state of an exam.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Sitting {
     pub title: String,
     pub seed: u64,
     /// RFC 3339, UTC. The clock runs from here, whatever happens.
     pub started_at: String,
-    /// Values that were given instead of drawn.
+    /// Variables set with `--set`.
     pub given: Given,
     pub engine: Engine,
-    /// The labs that are not done with, the present one first.
+    /// The unfinished labs, the current one first.
     pub queue: Vec<String>,
-    /// The lab that was begun and not left in order, so that nobody graded it.
+    /// The lab that has been entered but not graded since. Stays set after an interruption.
     pub open: Option<String>,
-    /// Whether it was said that `next` is for good.
+    /// Whether the student has confirmed once that `next` is final.
     #[serde(default)]
     pub warned: bool,
-    /// What each lab came to when it was left last.
+    /// Each lab's report from when the student last left it.
     pub reports: BTreeMap<String, Report>,
 }
 
-/// Where exams are kept below the sessions' home.
+/// The directory for exams inside kubedrill's home directory.
 pub fn home(home: &Path) -> PathBuf {
     home.join("exams")
 }
 
-/// The place of the exam `pack`, whether it exists or not.
+/// The session of the exam `pack`, which need not exist.
 pub fn room(at: &Path, pack: &str) -> Session {
     Session::at(&home(at), pack)
 }
@@ -62,12 +61,12 @@ pub fn lab_session(room: &Session, lab: &str) -> Session {
     Session::at(room.dir(), lab)
 }
 
-/// Where the grade of the last exam `pack` that came to its end is kept.
+/// The path of the report of the last finished attempt at `pack`.
 pub fn report_file(at: &Path, pack: &str) -> PathBuf {
     home(at).join("reports").join(format!("{pack}.json"))
 }
 
-/// Keeps the grade of an exam; gives its place.
+/// Saves an exam's report and returns its path.
 ///
 /// # Errors
 /// The file can't be written.
@@ -86,7 +85,7 @@ pub fn keep_report(at: &Path, paper: &Paper) -> Result<PathBuf, Error> {
     Ok(path)
 }
 
-/// The grade of the last exam `pack` that came to its end.
+/// Loads the report of the last finished attempt at `pack`.
 ///
 /// # Errors
 /// There is none, or it is damaged.
@@ -96,7 +95,7 @@ pub fn kept_report(at: &Path, pack: &str) -> Result<Paper, Error> {
         Ok(text) => text,
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             return Err(Error::Usage(format!(
-                "there is no report of the exam `{pack}`: none has come to its end here"
+                "there is no report for the exam `{pack}`: you haven't finished it yet"
             )));
         }
         Err(source) => {
@@ -127,10 +126,10 @@ impl Sitting {
         }
     }
 
-    /// What is known of the exam in `room`; `None` if none was begun.
+    /// Loads the state of the exam in `room`; `None` if it was never started.
     ///
     /// # Errors
-    /// Its record is damaged or can't be read.
+    /// The file is damaged or unreadable.
     pub fn load(room: &Session) -> Result<Option<Self>, Error> {
         let path = file(room);
         let text = match fs::read(&path) {
@@ -146,7 +145,7 @@ impl Sitting {
             .map_err(|error| Error::Failed(format!("{} is damaged: {error}", path.display())))
     }
 
-    /// Replaces what is known of the exam, whole or not at all.
+    /// Saves the state atomically.
     ///
     /// # Errors
     /// The file can't be written.
@@ -161,7 +160,7 @@ impl Sitting {
         })
     }
 
-    /// What the learner may know of each lab of `pack`.
+    /// What the student sees of each lab in `pack`.
     pub fn places(&self, pack: &Pack) -> Vec<Place> {
         let place = |item: &Item| Place {
             lab: item.lab.clone(),
@@ -177,7 +176,7 @@ impl Sitting {
         pack.items.iter().map(place).collect()
     }
 
-    /// Leaves the present lab; says whether the exam goes on with another.
+    /// Leaves the current lab. Returns false if the student ended the exam.
     pub fn leave(&mut self, pack: &Pack, leave: Leave) -> bool {
         match leave {
             Leave::Next => drop(self.queue.remove(0)),
@@ -199,7 +198,7 @@ impl Sitting {
     /// How long ago the exam began.
     pub fn elapsed(&self) -> Duration {
         let begun = self.started_at.parse::<jiff::Timestamp>();
-        // A clock that was set back, or a record from elsewhere, costs no time.
+        // A start time that is invalid or in the future counts as no time used.
         begun
             .ok()
             .and_then(|begun| Duration::try_from(jiff::Timestamp::now().duration_since(begun)).ok())
@@ -207,10 +206,10 @@ impl Sitting {
     }
 }
 
-/// Removes all of an exam but its lock. It must not run.
+/// Deletes all files of an exam except its lock. The exam must not be running.
 ///
 /// # Errors
-/// A file can't be removed.
+/// A file can't be deleted.
 pub fn clear(room: &Session) -> Result<(), Error> {
     for lab in Session::all(room.dir())? {
         stage::remove(&lab)?;
@@ -218,10 +217,10 @@ pub fn clear(room: &Session) -> Result<(), Error> {
     stage::clear(room)
 }
 
-/// Like [`clear`], and the exam's place goes too.
+/// Like [`clear`], but also deletes the exam's directory.
 ///
 /// # Errors
-/// A file can't be removed.
+/// A file can't be deleted.
 pub fn remove(room: &Session) -> Result<(), Error> {
     clear(room)?;
     stage::remove(room)

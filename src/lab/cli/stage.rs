@@ -1,4 +1,4 @@
-//! Brings a lab up: nodes, cluster, setup, facts. And takes it down again.
+//! A lab's life cycle: booting, setup, faults, grading and cleanup.
 
 use std::{
     collections::BTreeMap,
@@ -29,32 +29,32 @@ use crate::{
     waiting::{await_answer, await_cluster, set_up},
 };
 
-/// A lab that is up. Dropping it ends the nodes and leaves the files.
+/// A running lab. Dropping it stops the nodes but keeps their files.
 pub struct Stage {
     pub lab: Lab,
     pub session: Session,
     pub fabric: Fabric,
     /// How long it took until every node was Ready.
     pub ready_after: Duration,
-    /// How long it took until the learner could be let in.
+    /// How long the whole start took, including setup and faults.
     pub took: Duration,
-    /// When that was.
+    /// When the lab became ready for the student.
     since: Instant,
-    /// Time that the learner had been in the lab before, breaks aside.
+    /// Time spent in the lab before it was resumed, excluding breaks.
     worked_before: Duration,
     facts: Facts,
     scene: Scene,
     _lock: Lock,
 }
 
-/// The sessions' home of this user.
+/// The directory that holds this user's sessions and results.
 pub fn home() -> Result<std::path::PathBuf, Error> {
     Ok(lab_format::session::home(
         nix::unistd::Uid::effective().is_root(),
     )?)
 }
 
-/// The binaries that take the place of ours.
+/// The binaries to use instead of ours.
 pub fn engine(args: &args::Engine) -> Engine {
     let named = [
         ("etcd", &args.etcd),
@@ -70,10 +70,10 @@ pub fn engine(args: &args::Engine) -> Engine {
     }
 }
 
-/// Whether this machine has what the lab needs, room and memory aside.
+/// Checks that this machine can run the lab, apart from free disk space and memory.
 ///
 /// # Errors
-/// What it lacks.
+/// Names what is missing.
 pub fn can_run(lab: &Lab) -> Result<(), Error> {
     sandbox::preflight()?;
     if lab.cluster.users && !sandbox::maps_users() {
@@ -88,10 +88,10 @@ pub fn can_run(lab: &Lab) -> Result<(), Error> {
 }
 
 impl Stage {
-    /// Brings a lab up from nothing; an earlier run of the session is thrown away.
+    /// Starts a lab from scratch, deleting any earlier run of the session.
     ///
     /// # Errors
-    /// The host can't run labs, or a step of the preparation failed. Nothing runs then.
+    /// This machine can't run the lab, or a setup step failed. Nothing is left running.
     pub fn prepare(lab: Lab, session: Session, engine: Engine) -> Result<Self, Error> {
         can_run(&lab)?;
         let home = Home::of_sessions()?;
@@ -104,7 +104,7 @@ impl Stage {
             .and_then(|()| Self::build(lab, session, engine, lock));
         prepared.map_err(|error| {
             let full = home.is_not_full();
-            // Nothing half-made stays; what went wrong is told by the error.
+            // Don't leave a half-built lab behind. The original error is the one to report.
             let _ = remove(&left);
             full.map_or_else(Error::from, |()| error)
         })
@@ -142,10 +142,10 @@ impl Stage {
             line.at(&step);
             set_up(&fabric, setup, &step, environment(&lab))?;
         }
-        line.at("a look at what is there");
+        line.at("recording the original state");
         let facts = grade::record_facts(&fabric, &session, &scene)?;
         save(&session.grader_dir().join("facts.json"), &facts)?;
-        line.at("what is left to be prepared");
+        line.at("final preparations");
         let now = OffsetDateTime::now_utc().unix_timestamp();
         breaking::bring_about(&fabric, &lab.faults, now)?;
         record.ready = true;
@@ -164,10 +164,10 @@ impl Stage {
         })
     }
 
-    /// Boots the nodes of an interrupted run again, on the files that it left.
+    /// Boots the nodes of an interrupted run from its files.
     ///
     /// # Errors
-    /// There is no such run, it never came to its start, or it can't be booted.
+    /// There is no such run, it never finished starting, or it can't be booted.
     pub fn resume(session: Session) -> Result<Self, Error> {
         sandbox::preflight()?;
         let home = Home::of_sessions()?;
@@ -182,7 +182,7 @@ impl Stage {
         let spec: FabricSpec = load(&session.grader_dir().join("fabric.json"))?;
         let facts: Facts = load(&session.grader_dir().join("facts.json"))?;
         let scene = scene(&spec, &lab);
-        // A supervisor that was killed may have left a fabric that is about to end.
+        // If the supervisor was killed, its fabric may still be shutting down.
         if let Some(leftover) = Fabric::attach(&session.fabric_dir())? {
             leftover.stop()?;
         }
@@ -205,11 +205,10 @@ impl Stage {
         })
     }
 
-    /// Grades the lab as it is now; `looking` is told the name of each check when it is looked
-    /// at.
+    /// Grades the current state, calling `looking` with the name of each check as it starts.
     ///
     /// # Errors
-    /// The grader could not look at all, or what it would see comes from a disk that is full.
+    /// The grader can't run, or the disk is full, which would make the grade misleading.
     pub fn check(&self, looking: &dyn Fn(&str)) -> Result<Report, Error> {
         Home::of_sessions()?.is_not_full()?;
         let record = self.session.load()?;
@@ -236,11 +235,10 @@ impl Stage {
         )?)
     }
 
-    /// Keeps what the lab came to, in its run and, if it is the best so far, apart from that;
-    /// gives how far the learner is.
+    /// Saves the grade in the session, updates the best result, and returns the student's progress.
     ///
     /// # Errors
-    /// Something of it can't be written.
+    /// The session's record can't be read, or a file can't be written.
     pub fn remember(&self, report: &Report) -> Result<Pace, Error> {
         let mut record = self.session.load()?;
         let solved = report.solved();
@@ -269,12 +267,12 @@ impl Stage {
         Ok(pace(&record))
     }
 
-    /// Time that the learner has been in the lab, breaks aside.
+    /// Total time spent in the lab, excluding breaks.
     fn worked(&self) -> Duration {
         self.worked_before + self.since.elapsed()
     }
 
-    /// How far the learner is, by the last grade.
+    /// The student's progress as of the last grade.
     ///
     /// # Errors
     /// The session's record can't be read.
@@ -286,7 +284,7 @@ impl Stage {
         })
     }
 
-    /// The lab's values, for a script's environment.
+    /// The lab's variables, as a script's environment.
     pub fn environment(&self) -> Vec<(String, String)> {
         environment(&self.lab)
     }
@@ -300,17 +298,17 @@ impl Drop for Stage {
     }
 }
 
-/// Keeps a result if it is the best so far. A proof's run has a home that goes with it, and
-/// nobody to remember it.
+/// Saves a result if it is the best so far. Does nothing in the temporary runs of `verify` and
+/// `grade`.
 ///
 /// # Errors
-/// It can't be written.
+/// The file can't be written.
 pub fn keep_best(kind: Kind, name: &str, result: Best) -> Result<(), Error> {
     if std::env::var_os(interrupt::PARENT).is_some() {
         return Ok(());
     }
     progress::keep(&home()?, kind, name, result).map_err(|source| Error::Io {
-        what: "keep the best result of",
+        what: "save the best result of",
         path: name.into(),
         source,
     })
@@ -330,10 +328,10 @@ fn pace(record: &Record) -> Pace {
     }
 }
 
-/// Removes everything of a session. Its nodes must not run.
+/// Deletes all files of a session except its lock, after stopping any leftover nodes.
 ///
 /// # Errors
-/// A file can't be removed.
+/// A file can't be deleted.
 pub fn clear(session: &Session) -> Result<(), Error> {
     if let Some(leftover) = Fabric::attach(&session.fabric_dir())? {
         leftover.stop()?;
@@ -343,7 +341,7 @@ pub fn clear(session: &Session) -> Result<(), Error> {
     }
     let dir = session.dir();
     for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
-        // The lock is held by whoever clears, and goes with the folder at the end.
+        // The caller holds the lock. It is deleted later, with the directory.
         if entry.file_name() == "lock" {
             continue;
         }
@@ -362,10 +360,10 @@ pub fn clear(session: &Session) -> Result<(), Error> {
     Ok(())
 }
 
-/// Like [`clear`], and the session's folder goes too.
+/// Like [`clear`], but also deletes the session's directory.
 ///
 /// # Errors
-/// A file can't be removed.
+/// A file can't be deleted.
 pub fn remove(session: &Session) -> Result<(), Error> {
     clear(session)?;
     fs::remove_dir_all(session.dir()).map_err(|source| Error::Io {

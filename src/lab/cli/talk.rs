@@ -1,5 +1,5 @@
-//! `print!` and its kin for this crate: a reader that went away (`kubedrill list | head`),
-//! or a terminal that was closed, is no reason to panic.
+//! Replacements for `print!` and friends that don't panic on a broken pipe (`kubedrill list |
+//! head`) or a closed terminal.
 
 macro_rules! print {
     ($($words:tt)*) => {{

@@ -1,11 +1,10 @@
-//! Programs that nodes have from this machine, and that a small one may lack.
+//! Checks for the host programs that nodes rely on, which a minimal installation may lack.
 
 use std::path::Path;
 
 use lab_format::{Lab, model::Probe};
 
-/// What serves a purpose, any of them, and the package that has the first. Nodes have tools
-/// of their own for the rest.
+/// Groups of interchangeable programs, each with the package that provides the first one.
 const TOOLS: [(&[&str], &str); 8] = [
     (&["nano", "vim", "vi", "emacs", "micro"], "nano"),
     (&["less"], "less"),
@@ -17,7 +16,7 @@ const TOOLS: [(&[&str], &str); 8] = [
     (&["bash"], "bash"),
 ];
 
-/// So many of [`TOOLS`] are for every learner; the others are only missed by a script that
+/// How many entries at the start of [`TOOLS`] every student needs. The rest matter only if a script
 /// uses them.
 const FOR_LEARNERS: usize = 5;
 
@@ -27,7 +26,7 @@ fn is_there(program: &str) -> bool {
         .any(|dir| Path::new(dir).join(program).exists())
 }
 
-/// Programs that are missing, with the packages that have them.
+/// Missing programs and the packages that provide them.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Missing {
     pub programs: Vec<&'static str>,
@@ -46,7 +45,7 @@ impl Missing {
         missing
     }
 
-    /// Such as `nano and less: install them with …`.
+    /// Lists the programs, followed by the command that installs them.
     pub fn advice(&self) -> String {
         let list = match self.programs.split_last() {
             Some((last, [])) => (*last).to_owned(),
@@ -60,30 +59,30 @@ impl Missing {
     }
 }
 
-/// What learners would miss on every node.
+/// The missing tools that every student needs.
 pub fn missed_by_learners() -> Missing {
     Missing::of(TOOLS[..FOR_LEARNERS].iter())
 }
 
-/// Says on standard error what a learner will miss on the nodes.
+/// Warns on standard error about missing tools.
 pub fn tell_missing() {
     let missing = missed_by_learners();
     if !missing.programs.is_empty() {
         let advice = missing.advice();
-        eprintln!("Nodes have the programs of this machine, which lacks {advice}.");
+        eprintln!("Nodes use the tools on this machine, which is missing {advice}.");
     }
 }
 
-/// What no lab can do without.
+/// The missing tools that every lab requires.
 pub fn missed_by_labs() -> Missing {
     missed_by(["bash"])
 }
 
-/// What the scripts use and this machine has not.
+/// The missing tools that these scripts use.
 pub fn missed_by<'a>(scripts: impl IntoIterator<Item = &'a str>) -> Missing {
     let used: Vec<&str> = scripts.into_iter().flat_map(words).collect();
     let is_used = |program: &&str| used.contains(program);
-    // An editor is for people.
+    // Skip the editors, which scripts don't need.
     Missing::of(
         TOOLS[1..]
             .iter()
@@ -91,7 +90,7 @@ pub fn missed_by<'a>(scripts: impl IntoIterator<Item = &'a str>) -> Missing {
     )
 }
 
-/// What could be programs in a script.
+/// The words of a script that could be program names.
 fn words(script: &str) -> impl Iterator<Item = &str> {
     let lines = script
         .lines()
@@ -99,7 +98,7 @@ fn words(script: &str) -> impl Iterator<Item = &str> {
     lines.flat_map(|line| line.split(|c: char| c.is_whitespace() || "|&;()`'\"$".contains(c)))
 }
 
-/// The scripts without which a lab can't be prepared or graded.
+/// The scripts needed to set up and grade a lab.
 pub fn scripts(lab: &Lab) -> impl Iterator<Item = &str> {
     let checks = lab.tasks.iter().flat_map(|task| &task.checks);
     let checks = checks.filter_map(|check| match &check.probe {

@@ -1,4 +1,4 @@
-//! Waits while a lab is prepared: for its cluster, and for the steps of its setup.
+//! Waits for a lab's cluster to come up, and runs its setup steps with timeouts.
 
 use std::{
     io::{Read, Seek},
@@ -15,7 +15,7 @@ use sandbox::{Exec, Fabric};
 
 use crate::error::Error;
 
-/// Waits until what the lab begins with is up: external members, API servers, nodes.
+/// Waits until the external etcd members, the API servers and the nodes are up.
 pub fn await_cluster(fabric: &Fabric, scene: &Scene, lab: &Lab) -> Result<(), Error> {
     if let Some(first) = scene.members.first().filter(|_| lab.cluster.etcd > 0) {
         let members = Exec::bash(provision::AWAIT_ETCD);
@@ -48,8 +48,8 @@ pub fn await_cluster(fabric: &Fabric, scene: &Scene, lab: &Lab) -> Result<(), Er
     finish(fabric, control_plane, "starting the cluster", &bootstrap)
 }
 
-/// Waits until a cluster that was booted again answers. The learner may have left it in
-/// the middle of a repair, so that it does not is no error.
+/// Waits for the API server of a resumed lab. A timeout is not an error, because the student may
+/// have left in the middle of a repair.
 pub fn await_answer(fabric: &Fabric, node: &str) -> Result<(), Error> {
     const WAIT: &str = "export KUBECONFIG=/etc/kubernetes/super-admin.conf
         cd /etc/kubernetes/manifests 2>/dev/null || exit 0
@@ -59,11 +59,11 @@ pub fn await_answer(fabric: &Fabric, node: &str) -> Result<(), Error> {
           [ $SECONDS -lt $deadline ] || exit 1
           sleep 0.05
         done";
-    // A healthy cluster answers within a second; whoever waits longer wants to know why.
+    // A healthy cluster responds within a second, so explain any longer wait.
     let (done, waiting) = mpsc::channel::<()>();
     let announcer = thread::spawn(move || {
         if waiting.recv_timeout(Duration::from_secs(2)) == Err(RecvTimeoutError::Timeout) {
-            eprintln!("The API server does not answer yet; waiting for it, 15 s at most.");
+            eprintln!("Waiting up to 15 s for the API server to respond.");
         }
     });
     let answered = fabric
@@ -72,21 +72,21 @@ pub fn await_answer(fabric: &Fabric, node: &str) -> Result<(), Error> {
         .output()
         .is_ok_and(|output| output.status.success());
     drop(done);
-    // It can only have printed a line.
+    // The thread only prints, so its result doesn't matter.
     let _ = announcer.join();
     if !answered {
         eprintln!(
-            "The API server still does not answer. If that is not how you left it, look at \
+            "The API server is still not responding. If it worked when you left, check\n\
              `crictl ps -a` and `crictl logs`."
         );
     }
     Ok(())
 }
 
-/// Runs a step of the lab's setup, which `step` names, within its time.
+/// Runs one setup step. `step` is its name in error messages.
 ///
 /// # Errors
-/// It failed, or it did not end.
+/// It failed or timed out.
 pub fn set_up(
     fabric: &Fabric,
     setup: &Setup,
@@ -113,22 +113,22 @@ pub fn set_up(
     Ok(())
 }
 
-/// Runs a command of the preparation to its end, which it finds by itself.
+/// Runs one of kubedrill's own setup commands, with the default timeout.
 fn finish(fabric: &Fabric, node: &str, step: &str, exec: &Exec) -> Result<(), Error> {
     within(fabric, node, step, exec, SECONDS)
 }
 
-/// Longer than anything that kubedrill itself prepares takes on a busy machine.
+/// The default timeout: more than any built-in step takes on a busy machine.
 const SECONDS: u32 = 600;
 
-/// Runs a command of the preparation for so many seconds at most.
+/// Runs a setup command, and kills it after `seconds`.
 fn within(fabric: &Fabric, node: &str, step: &str, exec: &Exec, seconds: u32) -> Result<(), Error> {
     let trouble = |source| Error::Io {
-        what: "run a command in",
+        what: "run a command on",
         path: node.into(),
         source,
     };
-    // A file, because what was left in the background may hold a pipe for ever.
+    // Use a file, because a background process could keep a pipe open forever.
     let mut printed = tempfile::tempfile().map_err(trouble)?;
     let mut child = fabric
         .command(node, exec)?

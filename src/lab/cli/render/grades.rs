@@ -1,5 +1,5 @@
-//! Grades as people read them: on a terminal a line a task and what stands in the way first,
-//! elsewhere every check.
+//! Renders grades. A terminal gets one line per task and the first problem; a pipe or file gets
+//! every check.
 
 use std::{fmt::Write, time::Duration};
 
@@ -13,7 +13,7 @@ use crate::{
     paint::Paint,
 };
 
-/// The grade of a lab that a learner is in.
+/// The grade of a lab in progress.
 pub struct Graded<'a> {
     pub report: &'a Report,
     pub lab: &'a Lab,
@@ -22,8 +22,8 @@ pub struct Graded<'a> {
 }
 
 impl Graded<'_> {
-    /// A line for each task, what is wrong with the first that is not solved, and the score.
-    /// Everything where the page has no end.
+    /// One line per task, what is wrong with the first unsolved one, and the score. The full report
+    /// if the page has unlimited height.
     pub fn summary(&self) -> String {
         let page = self.page;
         if page.rows.is_none() {
@@ -51,7 +51,7 @@ impl Graded<'_> {
         fit(parts, page)
     }
 
-    /// The same for somebody who has left the lab, and has read its review.
+    /// Like [`Self::summary`], for a student who has left the lab and already seen its review.
     pub fn farewell(&self) -> String {
         if self.page.rows.is_none() {
             return report(self.report, Some(self.lab), self.page)
@@ -87,22 +87,21 @@ impl Graded<'_> {
         )
     }
 
-    /// What comes next, for somebody who is still in the lab: kubedrill's verbs are typed
-    /// outside of it.
+    /// What to do after solving the lab. It starts with `exit`, since nodes can't start labs.
     fn next_steps(&self) -> String {
         match lead_on(self.report, self.lab, self.page).trim() {
             "" => String::new(),
-            words => format!("\nLeave with `exit`, then go on.\n{words}\n"),
+            words => format!("\nLeave this lab with `exit` first.\n{words}\n"),
         }
     }
 
-    /// Why a task could not be looked at, if the details are those of another one, `shown`.
+    /// Why a task other than `shown` could not be checked; empty if all could.
     fn unseen(&self, shown: Option<&TaskReport>) -> String {
         let tasks = self.report.tasks.iter();
         let others = tasks.filter(|task| shown.is_none_or(|shown| shown.id != task.id));
         let mut checks = others.flat_map(|task| &task.checks);
         let words = checks.find_map(|check| match &check.outcome {
-            Outcome::CouldNotLook { reason, .. } => Some(format!("could not look: {reason}")),
+            Outcome::CouldNotLook { reason, .. } => Some(format!("could not check: {reason}")),
             _ => None,
         });
         let first = self.page.paint.yellow("??");
@@ -111,8 +110,7 @@ impl Graded<'_> {
         })
     }
 
-    /// The task that is to be looked at next: the first that is not as asked, else the first
-    /// that could not be looked at.
+    /// The task to explain: the first that failed, or else the first that could not be checked.
     fn first_open(&self) -> Option<&TaskReport> {
         let tasks = &self.report.tasks;
         let failed = tasks.iter().find(|task| task.failed());
@@ -130,12 +128,15 @@ impl Graded<'_> {
         }
     }
 
-    /// Which words say more; nothing once all is solved.
+    /// The commands that give more detail; empty once everything is solved.
     fn pointers(&self, open: Option<&TaskReport>) -> String {
         let Some(open) = open else {
             return String::new();
         };
-        let words = format!("`check TASK` looks at one task, `hint {}` helps.", open.id);
+        let words = format!(
+            "`check TASK` shows one task in full, `hint {}` gives a hint.",
+            open.id
+        );
         format!("\n{}", self.page.paint.dim(&self.page.text("", &words)))
     }
 
@@ -176,7 +177,7 @@ impl Graded<'_> {
         text
     }
 
-    /// What of a task is not as asked.
+    /// The checks of `task` that didn't pass.
     fn trouble(&self, task: &TaskReport) -> String {
         let asked = self.lab.tasks.iter().find(|one| one.id == task.id);
         let checks = task.checks.iter().enumerate();
@@ -188,12 +189,12 @@ impl Graded<'_> {
     }
 }
 
-/// How a task stands, for a learner who is at it.
+/// A task's status while the lab is in progress.
 fn state(task: &TaskReport, paint: Paint) -> String {
     match (task.solved(), task.failed()) {
         (true, _) => paint.green("solved"),
         (_, true) => "not yet".to_owned(),
-        _ => paint.yellow("?? could not look"),
+        _ => paint.yellow("?? could not check"),
     }
 }
 
@@ -201,20 +202,20 @@ fn score_of(task: &TaskReport) -> String {
     format!("{} of {}", points(task.earned_hundredths), task.points)
 }
 
-/// What comes after a lab that is solved; nothing before that.
+/// Suggests the next lab; empty until this one is solved.
 pub fn lead_on(report: &Report, lab: &Lab, page: Page) -> String {
     if !report.solved() {
         return String::new();
     }
     let shelf = lab.dir.parent().unwrap_or(&lab.dir);
-    // A mistake in the order is told by `list`; here there is no next lab then.
+    // If `order.toml` is invalid, suggest nothing. `list` reports the error.
     let order = Order::load(shelf).unwrap_or_default();
     let next = order
         .after(&lab.id)
         .filter(|next| lab_format::standard::is_file(&shelf.join(next).join("lab.toml")))
         .map(|next| format!("Next: `kubedrill start {next}`."));
     let others = (!lab.solutions.is_empty())
-        .then(|| format!("How others solve this one: `kubedrill play {}`.", lab.id));
+        .then(|| format!("To watch a solution: `kubedrill play {}`.", lab.id));
     let parts: Vec<String> = next.into_iter().chain(others).collect();
     match parts.is_empty() {
         true => String::new(),
@@ -222,7 +223,7 @@ pub fn lead_on(report: &Report, lab: &Lab, page: Page) -> String {
     }
 }
 
-/// The points, and what they mean, in a line.
+/// The score and the overall verdict.
 pub fn score(report: &Report, page: Page) -> String {
     let score = format!(
         "{} of {} points",
@@ -233,8 +234,8 @@ pub fn score(report: &Report, page: Page) -> String {
         page.paint.green(&format!("Solved: {score}"))
     } else if report.unknown() {
         let words = format!(
-            "{score}, so far: what is marked ?? could not be looked at and counts neither \
-             way. Repair what is named there, then `check` again."
+            "{score} so far. Items marked ?? could not be checked and count neither for nor \
+             against you. Fix the cause, then `check` again."
         );
         page.paint.yellow(&page.hang("", "", &words))
     } else {
@@ -242,7 +243,7 @@ pub fn score(report: &Report, page: Page) -> String {
     }
 }
 
-/// A whole grade; with the lab it is one of, that says more.
+/// The full report. With `lab`, it includes node names and, once solved, the review.
 pub fn report(report: &Report, lab: Option<&Lab>, page: Page) -> String {
     let mut text = String::new();
     for task in &report.tasks {
@@ -266,11 +267,11 @@ pub(super) fn verdict(task: &TaskReport, paint: Paint) -> String {
     } else if task.failed() {
         paint.red("failed")
     } else {
-        paint.yellow("could not look")
+        paint.yellow("could not check")
     }
 }
 
-/// `asked` is the task as the lab has it, if it still has it.
+/// `asked` is the task's definition, if the lab still has it.
 fn task_report(task: &TaskReport, asked: Option<&Task>, page: Page) -> String {
     let paint = page.paint;
     let mut score = format!("{}/{}", points(task.earned_hundredths), task.points);
@@ -286,7 +287,7 @@ fn task_report(task: &TaskReport, asked: Option<&Task>, page: Page) -> String {
     )
 }
 
-/// All checks of a task, a line or more each.
+/// All checks of a task, each starting on a new line.
 fn checks_report(task: &TaskReport, asked: Option<&Task>, page: Page) -> String {
     let mut text = String::new();
     for (at, check) in task.checks.iter().enumerate() {
@@ -296,13 +297,13 @@ fn checks_report(task: &TaskReport, asked: Option<&Task>, page: Page) -> String 
     text
 }
 
-/// The check of number `at` of a task.
+/// Renders the check at index `at` of a task.
 fn check_report(at: usize, check: &CheckReport, asked: Option<&Task>, page: Page) -> String {
     let paint = page.paint;
     let deep = " ".repeat(10);
     match &check.outcome {
         Outcome::Passed { found } => {
-            // Checks of several nodes say the same; which is which is in the lab.
+            // The same check on several nodes reads alike, so name the node.
             let node = asked.filter(|task| spread(task));
             let node = node.and_then(|task| task.checks.get(at));
             let node = node.map_or(String::new(), |check| format!("{}: ", check.node));
@@ -329,16 +330,16 @@ fn check_report(at: usize, check: &CheckReport, asked: Option<&Task>, page: Page
         Outcome::CouldNotLook { reason, place } => page.hang(
             &format!("    {}    ", paint.yellow("??")),
             &deep,
-            &format!("{}: could not look at {place}: {reason}", check.name),
+            &format!("{}: could not check {place}: {reason}", check.name),
         ),
     }
 }
 
-/// How checks call our programs on a node, whatever the learner made of its PATH; nothing
-/// that a learner types.
+/// The prefix with which checks run our tools regardless of the node's PATH. Reports hide it,
+/// because students never type it.
 const NODE_PROGRAM: &str = "/usr/local/lib/kubedrill/kubedrill ";
 
-/// What of a task's checks did not pass, a sentence each.
+/// One sentence for each check of `task` that didn't pass.
 pub fn findings(task: &TaskReport) -> Vec<String> {
     task.checks
         .iter()
@@ -351,13 +352,12 @@ pub fn findings(task: &TaskReport) -> Vec<String> {
             } => Some(format!(
                 "{}: found {}, expected {expected} ({place})",
                 check.name,
-                // Programs end what they say with a space at times.
+                // Program output may have trailing whitespace.
                 found.trim_end()
             )),
-            Outcome::CouldNotLook { reason, place } => Some(format!(
-                "{}: could not look at {place}: {reason}",
-                check.name
-            )),
+            Outcome::CouldNotLook { reason, place } => {
+                Some(format!("{}: could not check {place}: {reason}", check.name))
+            }
         })
         .collect()
 }
@@ -387,7 +387,7 @@ mod tests {
         lab_format::load(&labs.join(name), 1).expect("a lab without mistakes")
     }
 
-    /// A grade in which the first `solved` tasks are and all checks of the others fail.
+    /// A report in which the first `solved` tasks pass and every other check fails.
     fn grade(lab: &Lab, solved: usize) -> Report {
         let judge = |(at, task): (usize, &Task)| {
             let words = "some words that are long enough for another line, ".repeat(3);
@@ -443,7 +443,7 @@ mod tests {
                 for (at, (line, task)) in text.lines().zip(&lab.tasks).enumerate() {
                     assert!(line.contains(&task.id) && line.contains(told(at)), "{text}");
                 }
-                // Details of one task alone; the others are a word away.
+                // Only one task is shown in detail.
                 if let Some(open) = lab.tasks.get(solved) {
                     assert!(
                         text.contains(&format!("\n{}\n    FAIL  ", open.id)),
@@ -474,7 +474,7 @@ mod tests {
             page: SMALL,
         };
         for text in [graded.summary(), graded.farewell()] {
-            let told = text.matches("\n??  could not look: no answer\n");
+            let told = text.matches("\n??  could not check: no answer\n");
             assert_eq!(told.count(), 1, "{text}");
         }
     }
@@ -490,10 +490,10 @@ mod tests {
                 pace: &Pace::default(),
                 page,
             };
-            let leave = "\nLeave with `exit`, then go on.\nNext: `kubedrill start ";
+            let leave = "\nLeave this lab with `exit` first.\nNext: `kubedrill start ";
             let text = graded.summary();
             assert!(text.contains(leave), "{text}");
-            assert!(!graded.farewell().contains("Leave with"), "{text}");
+            assert!(!graded.farewell().contains("Leave this lab"), "{text}");
         }
     }
 

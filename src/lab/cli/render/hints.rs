@@ -4,7 +4,7 @@ use lab_format::model::Task;
 
 use crate::page::Page;
 
-/// What the next hint of a task would cost, as an appendix; empty when all are taken.
+/// A suffix with the cost of the task's next hint; empty if all are used.
 pub fn next_hint(task: &Task, taken: usize) -> String {
     match task.hints.get(taken) {
         None => String::new(),
@@ -13,8 +13,8 @@ pub fn next_hint(task: &Task, taken: usize) -> String {
     }
 }
 
-/// Whether a hint ends as commands do and sentences do not, and is not separated by commas as
-/// those are: it is broken only as bash takes it, so that it can be copied.
+/// Guesses from its punctuation whether a hint is a command rather than prose. Commands are wrapped
+/// with backslashes, so that they can be copied.
 fn is_command(text: &str) -> bool {
     let ends_as_words_do = text
         .trim()
@@ -22,8 +22,8 @@ fn is_command(text: &str) -> bool {
     !ends_as_words_do && !text.contains(", ")
 }
 
-/// The next hint of a task, or that there is none. `taken` counts this one; `again` if it was
-/// taken before.
+/// Renders hint number `taken`, starting at 1, or says that the task has none. `again` means that
+/// it was shown before.
 pub fn hint(task: &Task, taken: usize, again: bool, page: Page) -> String {
     let Some(hint) = taken.checked_sub(1).and_then(|at| task.hints.get(at)) else {
         return format!("The task {} has no hints.\n", task.id);
@@ -34,7 +34,7 @@ pub fn hint(task: &Task, taken: usize, again: bool, page: Page) -> String {
         percent => format!("costs {percent} % of the task's points"),
     };
     let next = match task.hints.get(taken) {
-        None => "That is the last one.".to_owned(),
+        None => "That was the last hint.".to_owned(),
         Some(next) if next.cost == 0 => "The next one is free.".to_owned(),
         Some(next) => format!("The next one costs {} % of the task's points.", next.cost),
     };

@@ -1,4 +1,4 @@
-//! Tasks, hints, grades and mistakes as people read them.
+//! Renders tasks, hints, grades and lab file errors as text.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ pub use hints::{hint, next_hint};
 pub use paper::{item, paper};
 pub use tasks::{Asked, Pace};
 
-/// A mistake in a lab's file, with the place that it is at.
+/// Renders an error in a lab file with a source snippet.
 pub fn mistake(mistake: &Diagnostic, paint: Paint) -> String {
     let text = mistake.text();
     let inside = |at: usize| {
@@ -42,7 +42,7 @@ pub fn mistake(mistake: &Diagnostic, paint: Paint) -> String {
     renderer.render(&[group])
 }
 
-/// A time on an exam's clock; a minute that has begun counts.
+/// Formats an exam's remaining time: in minutes, rounded up, or in seconds below one minute.
 pub fn minutes(time: Duration) -> String {
     match time.as_secs_f64() {
         ..60.0 => format!("{} s", time.as_secs()),

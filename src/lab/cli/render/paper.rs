@@ -10,18 +10,18 @@ use crate::{
     page::Page,
 };
 
-/// The grade of an exam: on a terminal a line a lab, elsewhere with all that was found.
+/// Renders an exam's grade: one line per lab on a terminal, otherwise with all findings.
 pub fn paper(paper: &Paper, page: Page) -> String {
     let labs = match page.rows {
         Some(_) => table(paper, page),
         None => paper.items.iter().map(|one| item(one, page)).collect(),
     };
-    let mut competencies = String::from("By competency, the weakest first:\n");
+    let mut competencies = String::from("By competency, weakest first:\n");
     for one in &paper.competencies {
         let _ = writeln!(competencies, "  {:>3} %  {}", one.percent(), one.competency);
     }
     let mut end = result(paper, page);
-    // One that was begun says what was wrong.
+    // Prefer a lab that was started, because it has findings to show.
     let weak = || paper.items.iter().filter(|item| is_weak(item));
     let begun = weak().find(|item| item.report.is_some());
     if let Some(first) = begun.or_else(|| weak().next()) {
@@ -29,13 +29,13 @@ pub fn paper(paper: &Paper, page: Page) -> String {
             None => {
                 let weak: Vec<&str> = weak().map(|item| item.lab.as_str()).collect();
                 format!(
-                    "To practise, with hints and a review: `kubedrill start LAB` with {}.",
+                    "Practise these labs with hints and a review (`kubedrill start LAB`): {}.",
                     weak.join(", ")
                 )
             }
             Some(_) => format!(
-                "What was found: `kubedrill exam {} --report={}`. To practise that lab, with \
-                 hints and a review: `kubedrill start {1}`.",
+                "Details: `kubedrill exam {} --report={}`. To practise that lab with hints and \
+                 a review: `kubedrill start {1}`.",
                 paper.pack, first.lab
             ),
         };
@@ -53,7 +53,7 @@ fn is_weak(item: &ItemReport) -> bool {
     item.earned_hundredths < item.weight * 100
 }
 
-/// The labs, a line each, with the tasks that were lost.
+/// One line per lab, with the tasks that were lost.
 fn table(paper: &Paper, page: Page) -> String {
     let width = paper.items.iter().map(|item| item.lab.chars().count());
     let width = width.max().unwrap_or(0);
@@ -61,7 +61,7 @@ fn table(paper: &Paper, page: Page) -> String {
     for item in &paper.items {
         let lost = item.report.as_ref().map(grade::Report::lost);
         let state = match lost.as_deref() {
-            None => "not begun".to_owned(),
+            None => "not started".to_owned(),
             Some([]) => page.paint.green("solved"),
             Some(lost) => format!("lost: {}", lost.join(", ")),
         };
@@ -78,13 +78,13 @@ fn table(paper: &Paper, page: Page) -> String {
     text
 }
 
-/// What was found in one lab of the exam.
+/// The findings for one lab of the exam.
 pub fn item(item: &ItemReport, page: Page) -> String {
     let paint = page.paint;
     let score = format!("{}/{} %", points(item.earned_hundredths), item.weight);
     let mut text = format!("{}  {}", paint.bold(&item.lab), paint.dim(&score));
     text += match &item.report {
-        None => "  not begun\n",
+        None => "  not started\n",
         Some(_) => "\n",
     };
     for task in item.report.iter().flat_map(|report| &report.tasks) {
@@ -96,10 +96,10 @@ pub fn item(item: &ItemReport, page: Page) -> String {
     text
 }
 
-/// Whether it is passed, with the points and the time.
+/// The verdict, the score and the time used.
 fn result(paper: &Paper, page: Page) -> String {
     let score = format!(
-        "{} of 100 %, {} are needed; {} of {} minutes",
+        "{} of 100 %, pass mark {} %; {} of {} minutes used",
         points(paper.earned_hundredths),
         paper.pass_percent,
         paper.used_seconds / 60,
@@ -109,7 +109,8 @@ fn result(paper: &Paper, page: Page) -> String {
         (true, _) => page.paint.green(&format!("Passed: {score}")),
         (false, true) => {
             let words = format!(
-                "Not passed: {score}. Something could not be looked at, and counts neither way."
+                "Not passed: {score}. Some tasks could not be checked and count neither for nor \
+                 against you."
             );
             page.paint.yellow(&page.hang("", "", &words))
         }

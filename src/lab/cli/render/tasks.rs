@@ -1,5 +1,5 @@
-//! What is asked of a learner. On a terminal the first task and what leads on are in view; a
-//! reader that is none gets everything.
+//! Renders a lab's tasks. A terminal gets one screen with the first task and what to type next; a
+//! pipe or file gets everything.
 
 use std::{collections::BTreeMap, fmt::Write, time::Duration};
 
@@ -13,30 +13,28 @@ use crate::{
     page::Page,
 };
 
-/// How far a learner is in a lab.
+/// A student's progress in a lab.
 #[derive(Debug, Clone, Default)]
 pub struct Pace {
-    /// Time in the lab, breaks aside.
+    /// Time spent in the lab, excluding breaks.
     pub worked: Duration,
-    /// The tasks that were solved at the last look, each with what `worked` was when that was
-    /// seen first.
+    /// The tasks solved as of the last check, each with the value of `worked` when it first passed.
     pub solved_after: BTreeMap<String, Duration>,
-    /// Hundredths of points at the last look.
+    /// The score at the last check, in hundredths of a point.
     pub earned_hundredths: u32,
 }
 
-/// A lab as it is asked.
+/// A lab as presented to the student.
 pub struct Asked<'a> {
     pub lab: &'a Lab,
     pub pace: Pace,
-    /// There in an exam.
+    /// `None` outside an exam.
     pub clock: Option<&'a Clock>,
     pub page: Page,
 }
 
 impl Asked<'_> {
-    /// What a learner sees first: the introduction, the first task that is not solved, and what
-    /// comes then.
+    /// The opening screen: the introduction, the first unsolved task, and the names of the rest.
     pub fn opening(&self) -> String {
         if self.page.rows.is_none() {
             return self.everything();
@@ -81,12 +79,12 @@ impl Asked<'_> {
         )
     }
 
-    /// All there is, however long.
+    /// The whole assignment and the available commands, never truncated.
     pub fn everything(&self) -> String {
         format!("{}\n{}\n", self.assignment(), self.words())
     }
 
-    /// All that is asked, without a word on how to go on.
+    /// The whole assignment, without the list of commands.
     pub fn assignment(&self) -> String {
         let mut parts = vec![Part::whole(self.heading()), Part::whole(self.intro())];
         let tasks = self.lab.tasks.iter().map(|task| self.task(task));
@@ -100,7 +98,7 @@ impl Asked<'_> {
         let paint = self.page.paint;
         let number = self.lab.tasks.iter().position(|one| one.id == task.id);
         let noun = if task.points == 1 { "point" } else { "points" };
-        // A task whose checks look at several nodes is not done on one.
+        // Don't name a node if the task spans several.
         let place = match spread(task) {
             true => String::new(),
             false => format!(", on {}", task.node),
@@ -117,7 +115,7 @@ impl Asked<'_> {
         self.page.text("", &self.lab.intro)
     }
 
-    /// The title and the time; in an exam, whose time it is.
+    /// The title, the points and the time left, which in an exam is the exam's.
     fn heading(&self) -> String {
         let paint = self.page.paint;
         let time = match self.clock {
@@ -144,13 +142,13 @@ impl Asked<'_> {
         format!("{}\n{title}", paint.bold(&heading))
     }
 
-    /// The tasks that were not solved at the last look.
+    /// The tasks that were unsolved at the last check.
     fn open_tasks(&self) -> impl Iterator<Item = &Task> {
         let tasks = self.lab.tasks.iter();
         tasks.filter(|task| !self.pace.solved_after.contains_key(&task.id))
     }
 
-    /// What was solved in an earlier run, on a line of its own; nothing if nothing was.
+    /// A line about the progress made in an earlier run; empty if no task is solved.
     fn so_far(&self) -> String {
         let all = self.lab.tasks.len();
         let solved = all - self.open_tasks().count();
@@ -161,7 +159,7 @@ impl Asked<'_> {
         format!("\nSo far: {solved} of {all} tasks solved, {earned} of {points} points.")
     }
 
-    /// The names of the open tasks after the first, with a line's end; nothing if there are none.
+    /// A line that names the unsolved tasks after the first; empty if there are none.
     fn next_tasks(&self) -> String {
         let names = self.open_tasks().skip(1);
         let names: Vec<String> = names.map(|task| format!("`{}`", task.id)).collect();
@@ -176,14 +174,14 @@ impl Asked<'_> {
         let words = match self.clock {
             None => "`task` lists all tasks, `hint` helps, `check` grades, `exit` leaves.",
             Some(_) => {
-                "`task` shows all tasks and labs. `next` is done with this lab, `skip` and `goto \
-                 NUMBER` put it off, `finish` ends the exam."
+                "`task` shows all tasks and labs. `next` finishes this lab, `skip` and `goto \
+                 NUMBER` postpone it, `finish` ends the exam."
             }
         };
         self.page.paint.dim(&self.page.text("", words))
     }
 
-    /// The tasks, a line each.
+    /// One line per task.
     fn table(&self) -> String {
         let tasks = &self.lab.tasks;
         let names = tasks.iter().map(|task| task.id.chars().count());
@@ -213,7 +211,7 @@ impl Asked<'_> {
         text
     }
 
-    /// The labs of the exam, a line each; nothing outside of one.
+    /// One line per lab of the exam; empty outside an exam.
     fn labs(&self) -> String {
         let mut text = String::new();
         let labs = self.clock.map_or(&[][..], |clock| &clock.labs[..]);
@@ -247,7 +245,7 @@ pub fn spread(task: &Task) -> bool {
     task.checks.iter().any(|check| check.node != task.node)
 }
 
-/// What is left of the time that a lab should take.
+/// How much of the lab's suggested time is left.
 pub fn time_left(lab: &Lab, worked: Duration) -> String {
     let worked = worked.as_secs() / 60;
     match u64::from(lab.minutes) {
@@ -255,7 +253,7 @@ pub fn time_left(lab: &Lab, worked: Duration) -> String {
         planned if worked < planned => {
             format!("about {} of {planned} minutes left", planned - worked)
         }
-        planned => format!("{worked} minutes so far, {planned} were planned"),
+        planned => format!("{worked} minutes so far (target: {planned})"),
     }
 }
 
@@ -272,7 +270,7 @@ mod tests {
     fn labs() -> Vec<Lab> {
         let shelf = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../labs");
         let dirs = crate::find::labs_in(&shelf).into_iter();
-        // Long names and short ones are drawn.
+        // Several seeds, to get both long and short values.
         let load =
             |dir: PathBuf| [1, 2, 3].map(|seed| lab_format::load(&dir, seed).expect("a lab"));
         dirs.flat_map(load).collect()
@@ -298,7 +296,7 @@ mod tests {
         Clock::new((0..9).map(place).collect(), 1, ends, false)
     }
 
-    /// Fails if the text does not fit above a prompt, or breaks words that would fit.
+    /// Panics if `text` doesn't fit above the prompt, or has a long line that could be wrapped.
     #[track_caller]
     fn expect_in_view(what: &str, text: &str, page: Page) {
         let taken: usize = text.lines().map(|line| rows(line, page)).sum();
@@ -329,7 +327,7 @@ mod tests {
             let (opening, overview) = (asked(page).opening(), asked(page).overview());
             expect_in_view(&name, &opening, page);
             expect_in_view(&name, &overview, page);
-            // The first task is there whole, and so is how to go on.
+            // The first task is shown in full, along with what to type next.
             let first = &lab.tasks[0];
             assert!(
                 opening.contains(asked(page).task(first).trim_end()),
@@ -345,7 +343,7 @@ mod tests {
             for task in &lab.tasks {
                 assert!(overview.contains(&format!("  {} ", task.id)), "{overview}");
             }
-            // Elsewhere than on a terminal everything is there.
+            // Without a terminal, everything is shown.
             let whole = asked(page.whole()).opening();
             assert!(
                 lab.tasks
@@ -409,7 +407,7 @@ mod tests {
             ),
             (
                 u64::from(planned) * 60,
-                format!("{planned} minutes so far, {planned} were planned"),
+                format!("{planned} minutes so far (target: {planned})"),
             ),
         ] {
             assert_eq!(time_left(&lab, Duration::from_secs(seconds)), text);

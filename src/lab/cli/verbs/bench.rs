@@ -1,4 +1,4 @@
-//! `bench`: how long a learner waits, on this machine.
+//! `bench`: measures how long students wait on this machine.
 
 use std::{
     path::Path,
@@ -27,13 +27,13 @@ pub fn run(args: &Bench) -> Result<u8, Error> {
     }
     println!(
         "{:<36}  {:>9}  {:>9}  {:>9}",
-        "WORK", "MEDIAN", "MIN", "MAX"
+        "OPERATION", "MEDIAN", "MIN", "MAX"
     );
     row("start until every node is Ready", &mut ready);
     row("start until the shell opens", &mut whole);
     row("check", &mut check);
     let mut proof = vec![verify(&dir)?];
-    row("verify, two runs side by side", &mut proof);
+    row("verify", &mut proof);
     Ok(status::DONE)
 }
 
@@ -58,10 +58,10 @@ fn measure(
     stage::clear(&session)
 }
 
-/// Proves the lab once, in a process of its own.
+/// Times one run of `verify` in a child process.
 fn verify(dir: &Path) -> Result<Duration, Error> {
     let io = |source| Error::Io {
-        what: "prove",
+        what: "verify",
         path: dir.to_owned(),
         source,
     };
@@ -74,7 +74,7 @@ fn verify(dir: &Path) -> Result<Duration, Error> {
     if !output.status.success() {
         let words = String::from_utf8_lossy(&output.stderr).into_owned();
         return Err(Error::Failed(format!(
-            "the lab is not proven\n{}",
+            "the lab failed verification\n{}",
             words.trim()
         )));
     }

@@ -1,4 +1,4 @@
-//! `check`, `task`, `hint`, `reset`: asks the kubedrill that runs the lab.
+//! `check`, `task`, `hint` and `reset`: forwarded to the process that runs the lab.
 
 use crate::{
     args::{Check, Format, Task},
@@ -19,8 +19,8 @@ pub fn task(args: &Task) -> Result<u8, Error> {
     word("task", lab, task, false)
 }
 
-/// The lab and the task that are meant: one word alone is a task if no lab was started by that
-/// name, and no exam runs that has it.
+/// Resolves the arguments to a lab and a task. A single argument is a task unless it names a lab, a
+/// session or a running exam.
 pub(super) fn meant<'a>(
     first: Option<&'a str>,
     second: Option<&str>,
@@ -40,7 +40,7 @@ pub(super) fn meant<'a>(
     })
 }
 
-/// Asks a running lab for a word.
+/// Sends a lab command to a running lab.
 pub fn word(
     word: &str,
     wanted: Option<&str>,

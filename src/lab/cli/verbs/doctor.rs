@@ -1,4 +1,4 @@
-//! `doctor`: what this host lets kubedrill do.
+//! `doctor`: checks whether this machine can run labs.
 
 use lab_format::model::Cluster;
 
@@ -10,13 +10,13 @@ use crate::{
     tools,
 };
 
-/// How much of what labs can do is possible.
+/// The result of one check.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Mark {
     Ok,
-    /// Some labs, or some commands.
+    /// Some labs or commands won't work.
     Limited,
-    /// No lab at all.
+    /// No lab can run.
     Missing,
 }
 
@@ -34,15 +34,15 @@ pub fn run() -> Result<u8, Error> {
         println!("{}", Page::for_stdout().hang(&before, &rest, words));
     };
     match sandbox::preflight() {
-        Ok(()) => say(Mark::Ok, "namespaces", "this user can make them"),
+        Ok(()) => say(Mark::Ok, "namespaces", "you can create them"),
         Err(error) => say(Mark::Missing, "namespaces", &error.to_string()),
     }
     if sandbox::maps_users() {
         say(Mark::Ok, "users", "labs can have users other than root");
     } else {
         let words = format!(
-            "labs have no user but root{}: install `newuidmap` (package uidmap) and give this \
-             user a range in /etc/subuid and /etc/subgid",
+            "only root is available in labs{}: install `newuidmap` (package uidmap) and give \
+             yourself a range in /etc/subuid and /etc/subgid",
             need_users()?
         );
         say(Mark::Limited, "users", &words);
@@ -50,13 +50,13 @@ pub fn run() -> Result<u8, Error> {
     let home = Home::of_sessions()?;
     let needs = Needs::of(Cluster::default());
     match home.fits().and_then(|()| home.has_room(needs)) {
-        Ok(()) => say(Mark::Ok, "room", &format!("labs are kept in {home}")),
-        Err(lack) => say(Mark::Missing, "room", &lack.to_string()),
+        Ok(()) => say(Mark::Ok, "space", &format!("labs are stored in {home}")),
+        Err(lack) => say(Mark::Missing, "space", &lack.to_string()),
     }
     let bash = tools::missed_by_labs();
     let missing = tools::missed_by_learners();
     if !bash.programs.is_empty() {
-        let words = format!("labs need {}", bash.advice());
+        let words = format!("labs require {}", bash.advice());
         say(Mark::Missing, "tools", &words);
     } else if missing.programs.is_empty() {
         say(
@@ -65,7 +65,7 @@ pub fn run() -> Result<u8, Error> {
             "an editor and the usual tools are available",
         );
     } else {
-        let words = "nodes have the programs of this machine, which lacks";
+        let words = "nodes use the tools on this machine, which is missing";
         say(
             Mark::Limited,
             "tools",
@@ -75,8 +75,8 @@ pub fn run() -> Result<u8, Error> {
     Ok(if all_run { status::DONE } else { status::HOST })
 }
 
-/// What can't run without users besides root, such as `, and 8 labs and the exam x need others`;
-/// nothing if all can.
+/// A clause about what requires users other than root, such as `, so 8 labs can't run`; empty if
+/// nothing does.
 fn need_users() -> Result<String, Error> {
     let rows = rows()?;
     let lacking = |kind| {
@@ -90,5 +90,5 @@ fn need_users() -> Result<String, Error> {
     };
     let exams = lacking(EXAM).map(|row| format!(" and the exam `{}`", row.lab));
     let exams: String = exams.collect();
-    Ok(format!(", and {labs}{exams} need others"))
+    Ok(format!(", so {labs}{exams} can't run"))
 }

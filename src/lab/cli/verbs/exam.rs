@@ -1,4 +1,4 @@
-//! `exam`: the labs of a pack one after another, under one clock, graded at the end.
+//! `exam`: runs a pack's labs against one clock and grades them at the end.
 
 use std::{
     collections::BTreeMap,
@@ -36,19 +36,18 @@ use crate::{
     stage::{self, Stage},
 };
 
-const WELCOME: &str = "\
-Each lab is a cluster of its own. These words move you through the exam: `next` is done \
-with a lab for good, `skip` puts it off until the others are done, `goto` puts it off for \
-another one, `finish` ends the exam. `task` shows the tasks, the other labs and the \
-clock. Nothing is graded before the end.";
+const WELCOME: &str = "Each lab has its own cluster. These commands move you through the exam: \
+     `next` finishes a lab for good, `skip` postpones it until you have seen the others, `goto` \
+     postpones it and opens another, `finish` ends the exam. `task` shows the tasks, the other \
+     labs and the clock. You get your grade at the end.";
 
-/// An exam that runs.
+/// A running exam.
 struct Hall {
     pack: Pack,
     room: Session,
     sitting: Sitting,
     interactive: bool,
-    /// The commands, if standard input had to be changed.
+    /// A copy of standard input, if its line endings had to be converted.
     script: Option<File>,
     format: Format,
 }
@@ -68,7 +67,7 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
         return show_report(args, args.reported.as_ref().unwrap_or(lab));
     }
     if let Some(word) = &args.reported {
-        let message = format!("`{word}` is one word too many: `exam` takes one exam");
+        let message = format!("unexpected argument `{word}`: `exam` takes one exam");
         return Err(Error::Usage(message));
     }
     let pack = lab_format::load_pack(&find::pack(&args.pack)?)?;
@@ -76,7 +75,7 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
     let interactive = io::stdin().is_terminal();
     if room.is_running() {
         let message = format!(
-            "the exam `{}` runs already; `kubedrill shell` opens one more shell in its lab",
+            "the exam `{}` is already running; `kubedrill shell` opens another shell in it",
             pack.id
         );
         return Err(Error::Usage(message));
@@ -100,7 +99,8 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
     };
     sitting.save(&room)?;
     let goes_on = format!(
-        "`kubedrill exam {0}` goes on, and so does its clock; `kubedrill stop {0}` removes it",
+        "the clock keeps running. `kubedrill exam {0}` resumes the exam, `kubedrill stop {0}` \
+         deletes it",
         pack.id
     );
     interrupt::arm(&room, move || Some(goes_on.clone()))?;
@@ -116,7 +116,7 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
     hall.sit()
 }
 
-/// The exam that was begun and shall go on. A person is asked when the flags do not say.
+/// The unfinished exam to resume, if any. Asks the user unless a flag decides.
 fn earlier(
     args: &Exam,
     pack: &Pack,
@@ -129,7 +129,7 @@ fn earlier(
     let Some(sitting) = Sitting::load(room)? else {
         return match args.resume {
             true => Err(Error::Usage(format!(
-                "the exam `{}` was not begun",
+                "the exam `{}` has not been started",
                 pack.id
             ))),
             false => Ok(None),
@@ -137,8 +137,8 @@ fn earlier(
     };
     if !args.resume && !interactive {
         return Err(Error::Usage(format!(
-            "the exam `{}` was begun {} and not ended: --resume goes on with it, --again throws \
-             it away",
+            "the exam `{}` was started {} and is unfinished: use --resume to continue or \
+             --again to start over",
             pack.id,
             ago(&sitting.started_at)
         )));
@@ -146,7 +146,10 @@ fn earlier(
     let goes_on = args.resume || wants_to_go_on(&pack.id, &sitting)?;
     let known = |lab: &String| pack.items.iter().any(|item| item.lab == *lab);
     if goes_on && !sitting.queue.iter().all(known) {
-        let message = format!("{} is another exam by now; use --again", pack.id);
+        let message = format!(
+            "the exam `{}` has changed since you started it; use --again",
+            pack.id
+        );
         return Err(Error::Usage(message));
     }
     Ok(goes_on.then_some(sitting))
@@ -164,7 +167,8 @@ fn given(args: &Exam, pack: &Pack) -> Result<lab_format::pack::Given, Error> {
         let Some((lab, name)) =
             place.filter(|(lab, _)| pack.items.iter().any(|item| item.lab == *lab))
         else {
-            let message = format!("--set {name}: expected LAB.NAME=VALUE with a lab of the exam");
+            let message =
+                format!("--set {name}: expected LAB.NAME=VALUE, where LAB is in the exam");
             return Err(Error::Usage(message));
         };
         let values = given.entry(lab.to_owned()).or_default();
@@ -173,10 +177,10 @@ fn given(args: &Exam, pack: &Pack) -> Result<lab_format::pack::Given, Error> {
     Ok(given)
 }
 
-/// What each lab of the exam needs.
+/// The resources that each lab of the exam needs.
 ///
 /// # Errors
-/// One of them can't run on this machine, which must be known before the clock starts.
+/// A lab can't run on this machine. The student must learn that before the clock starts.
 fn needs(pack: &Pack) -> Result<Vec<Needs>, Error> {
     let (mut needs, mut without_users) = (Vec::new(), Vec::new());
     for item in &pack.items {
@@ -223,11 +227,11 @@ impl Hall {
         eprintln!("\n{}\n", Page::for_stdout().text("", WELCOME));
     }
 
-    /// Goes through the labs and grades.
+    /// Runs the labs in turn, then grades the exam.
     fn sit(&mut self) -> Result<u8, Error> {
         while let Some(lab) = self.sitting.queue.first().cloned() {
             if self.time_left().is_zero() {
-                eprintln!("The time is up.");
+                eprintln!("Time is up.");
                 break;
             }
             let left = match self.work_on(&lab) {
@@ -244,7 +248,7 @@ impl Hall {
                 Left::Time | Left::Exit => false,
             };
             self.sitting.save(&self.room)?;
-            // Without a terminal nobody is there who could go on later.
+            // Without a terminal, the end of the input ends the exam.
             if left == Left::Exit && self.interactive {
                 return Ok(self.take_a_break());
             }
@@ -256,7 +260,7 @@ impl Hall {
         self.finish()
     }
 
-    /// What a person wants instead of a lab that failed: the exam goes on without it.
+    /// Reports that a lab failed to run and asks the student how to continue.
     fn put_off(&self, lab: &str, error: &Error) -> Left {
         eprintln!();
         error.show();
@@ -271,11 +275,11 @@ impl Hall {
             ),
         };
         let question = format!(
-            "The lab `{lab}` is not available now. The exam goes on, with {} left: {words}",
+            "The lab `{lab}` is not available right now. The exam continues with {} left: {words}",
             render::minutes(self.time_left())
         );
         match question::ask(&question, &[other, ('f', "finish")]) {
-            // The only lab that is open is put off until it is its turn, which is now.
+            // Skipping the only remaining lab retries it.
             Some(0) => Left::Word(Leave::Skip),
             Some(_) => Left::Word(Leave::Finish),
             None => Left::Exit,
@@ -284,8 +288,8 @@ impl Hall {
 
     fn take_a_break(&self) -> u8 {
         let words = format!(
-            "The nodes are switched off; the clock goes on, with {} left. `kubedrill exam {1}` \
-             goes on with this lab, `kubedrill stop {1}` removes the exam.",
+            "The nodes are switched off, but the clock keeps running: {} left. `kubedrill exam \
+             {1}` resumes this lab, `kubedrill stop {1}` deletes the exam.",
             render::minutes(self.time_left()),
             self.pack.id
         );
@@ -298,7 +302,7 @@ impl Hall {
         item.ok_or_else(|| Error::Usage(format!("the exam has no lab `{lab}`")))
     }
 
-    /// Brings a lab up: anew, or as it was left.
+    /// Starts a lab, or resumes it if it was started before.
     fn stage(&self, lab: &str) -> Result<Stage, Error> {
         let item = self.item(lab)?;
         let session = sitting::lab_session(&self.room, lab);
@@ -311,13 +315,13 @@ impl Hall {
         Stage::prepare(read, session, self.sitting.engine.clone())
     }
 
-    /// One lab, until it is left.
+    /// Runs one lab until the student leaves it, then grades it.
     fn work_on(&mut self, lab: &str) -> Result<(Left, Report), Error> {
         let stage = self.stage(lab)?;
         self.sitting.open = Some(lab.to_owned());
         self.sitting.save(&self.room)?;
         let here = self.pack.items.iter().position(|item| item.lab == lab);
-        // A clock that can't be told is one that has run out.
+        // If the deadline overflows, treat the time as used up.
         let now = Instant::now();
         let ends = now.checked_add(self.time_left()).unwrap_or(now);
         let places = self.sitting.places(&self.pack);
@@ -341,9 +345,9 @@ impl Hall {
             };
             let left = wait(&mut child, clock)?;
             if left == Left::Time {
-                eprintln!("\r\nThe time is up.\r");
+                eprintln!("\r\nTime is up.\r");
             }
-            // Whoever gave the word waits for the nodes' end, so nothing changes now.
+            // The exam command blocks until the nodes stop, so its shell changes nothing meanwhile.
             let report = graded(&stage)?;
             stage.fabric.stop()?;
             child.wait().map_err(trouble)?;
@@ -383,7 +387,7 @@ impl Hall {
         })
     }
 
-    /// Whether a lab was begun, and what was made there last is not graded.
+    /// Whether a lab was started and its latest state hasn't been graded.
     fn is_ungraded(&self, lab: &String) -> bool {
         let session = sitting::lab_session(&self.room, lab);
         self.sitting.open.as_ref() == Some(lab)
@@ -417,7 +421,7 @@ impl Hall {
         self.sitting.save(&self.room)
     }
 
-    /// The grade of all, after which nothing of the exam is left.
+    /// Saves and prints the final report, then deletes the exam's session.
     fn finish(&mut self) -> Result<u8, Error> {
         let used = self.sitting.elapsed().min(self.clock());
         let reports = self.pack.items.iter();
@@ -430,7 +434,7 @@ impl Hall {
         );
         let kept = sitting::keep_report(&stage::home()?, &paper)?;
         let words = format!(
-            "The report is kept in {}; `kubedrill exam {} --report` shows it again.",
+            "The report is saved in {}; `kubedrill exam {} --report` shows it again.",
             kept.display(),
             self.pack.id
         );
@@ -458,10 +462,10 @@ impl Hall {
     }
 }
 
-/// Grades a lab of the exam. What its checks look at would be a hint, so it is not told.
+/// Grades a lab of the exam without showing the names of its checks, which would give hints.
 fn graded(stage: &Stage) -> Result<Report, Error> {
-    let line = Looking::on_stderr("looking");
-    line.at("what you made of this lab");
+    let line = Looking::on_stderr("checking");
+    line.at("your work in this lab");
     stage.check(&|_| ())
 }
 
@@ -477,8 +481,8 @@ fn print_paper(paper: &Paper, format: Format, page: Page) -> Result<(), Error> {
     Ok(())
 }
 
-/// The report of an exam that is over, whose pack may be gone; of one lab of it, if that is
-/// named.
+/// Shows the report of a finished exam, or only of `lab` if that isn't empty. The pack need not
+/// exist any more.
 fn show_report(args: &Exam, lab: &str) -> Result<u8, Error> {
     let name = Path::new(&args.pack).file_stem().unwrap_or_default();
     let mut paper = sitting::kept_report(&stage::home()?, &name.to_string_lossy())?;
@@ -491,7 +495,7 @@ fn show_report(args: &Exam, lab: &str) -> Result<u8, Error> {
     paper.items.retain(|item| item.lab == lab);
     match (paper.items.first(), args.format) {
         (None, _) => Err(Error::Usage(format!(
-            "the exam had no lab `{lab}`; it had {}",
+            "the exam had no lab `{lab}`; choose from {}",
             names.join(", ")
         ))),
         (Some(_), Format::Json) => print_paper(&paper, Format::Json, page).map(|()| status::DONE),
@@ -510,10 +514,10 @@ fn trouble(source: io::Error) -> Error {
     }
 }
 
-/// Waits until the lab is left.
+/// Waits until the student leaves the lab or time runs out.
 fn wait(child: &mut Child, clock: &Clock) -> Result<Left, Error> {
     loop {
-        // The word counts even if the shell ended with it.
+        // An exam command takes precedence over the shell exiting.
         if let Some(word) = clock.left() {
             return Ok(Left::Word(word));
         }

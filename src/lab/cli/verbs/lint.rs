@@ -1,4 +1,4 @@
-//! `lint`: what an author would want to know of a lab before anybody runs it.
+//! `lint`: finds problems in labs and exam packs without running them.
 
 use std::{
     io::Write as _,
@@ -17,18 +17,18 @@ use crate::{
     find,
 };
 
-/// So many seeds are tried: values that are drawn may break what holds for others.
+/// How many seeds to try, since some errors appear only with certain values.
 const SEEDS: u64 = 20;
 
-/// So long may a line of a block be: a task stands three columns to the right.
+/// The maximum line length in an indented block: 80 columns minus a task's indent.
 const WIDEST: usize = 77;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 enum Level {
-    /// The lab can't be started, or can't be proven.
+    /// The lab can't be started or verified.
     Error,
-    /// It can, and some learner will be worse off.
+    /// The lab works, but could serve students better.
     Warning,
 }
 
@@ -46,7 +46,7 @@ struct Finding {
     rule: String,
     level: Level,
     file: String,
-    /// From 1 on.
+    /// Starts at 1.
     line: usize,
     message: String,
 }
@@ -97,7 +97,7 @@ fn lint_pack(file: &Path, findings: &mut Vec<Finding>) -> Result<(), Error> {
     }
 }
 
-/// A mistake as a finding; `when` says when it comes.
+/// Converts a diagnostic to a finding, with `when` appended to its message.
 fn mistake(found: &Diagnostic, when: &str) -> Finding {
     Finding {
         rule: found.code.to_owned(),
@@ -132,7 +132,7 @@ fn lint(dir: &Path, findings: &mut Vec<Finding>) -> Result<(), Error> {
             Err(LoadError::Mistakes(mistakes)) => {
                 let when = format!(" (with seed {seed})");
                 findings.extend(mistakes.iter().map(|found| mistake(found, &when)));
-                // The same ones come with every seed.
+                // Further seeds would repeat the same errors.
                 break;
             }
             Err(error) => return Err(error.into()),
@@ -149,7 +149,7 @@ struct Found {
 }
 
 impl Found {
-    /// Adds a finding at the first line that holds `mark`, or the first of all.
+    /// Adds a finding at the first line that contains `mark`, or else at line 1.
     fn add(&mut self, rule: &str, level: Level, mark: &str, message: String) {
         let at = self.text.lines().position(|line| line.contains(mark));
         self.findings.push(Finding {
@@ -168,28 +168,28 @@ impl Found {
 
 fn look(lab: &Lab, found: &mut Found) -> Result<(), Error> {
     if lab.solutions.is_empty() {
-        let message = "no [[solution]]: nobody can tell whether the lab can be solved".into();
+        let message = "no [[solution]]: nothing shows that the lab can be solved".into();
         found.add("no-solution", Level::Error, "[lab]", message);
     }
     if lab.wrong.is_empty() {
         found.warn(
             "no-wrong-turn",
             "[lab]",
-            "no [[wrong]]: nobody can tell whether wrong answers are told from right ones",
+            "no [[wrong]]: nothing shows that wrong answers are rejected",
         );
     }
     if lab.review.trim().is_empty() {
         found.warn(
             "no-review",
             "[lab]",
-            "no `review`: who solves the lab does not learn why it worked",
+            "no `review`: students won't learn why their solution worked",
         );
     }
     if lab.vars.is_empty() {
         found.warn(
             "same-every-run",
             "[lab]",
-            "no [vars]: a script from elsewhere solves every run",
+            "no [vars]: every run is the same, so copied answers work",
         );
     }
     for competency in &lab.competencies {
@@ -205,7 +205,7 @@ fn look(lab: &Lab, found: &mut Found) -> Result<(), Error> {
                 "wrong-turn-says-nothing",
                 &wrong.script.file,
                 format!(
-                    "{} has no `says`: it may be rejected for another reason than its own",
+                    "{} has no `says`: it could be rejected for the wrong reason",
                     wrong.script.file
                 ),
             );
@@ -225,12 +225,12 @@ fn look_at_variables(lab: &Lab, found: &mut Found) {
     for name in lab.vars.keys() {
         let uses = found.text.matches(name.as_str()).count();
         let in_scripts = texts.iter().any(|text| text.contains(name.as_str()));
-        // The declaration itself is one.
+        // The declaration counts as one occurrence.
         if uses < 2 && !in_scripts {
             found.warn(
                 "unused-variable",
                 name,
-                format!("the variable `{name}` is used nowhere"),
+                format!("the variable `{name}` is never used"),
             );
         }
     }
@@ -244,13 +244,20 @@ fn look_at_tasks(lab: &Lab, found: &mut Found) {
                 "no-hint",
                 &mark,
                 format!(
-                    "the task `{}` has no hint: who is stuck stays stuck",
+                    "the task `{}` has no hint for students who get stuck",
                     task.id
                 ),
             );
         }
         if !task.hints.iter().is_sorted_by_key(|hint| hint.cost) {
-            found.warn("hint-order", &mark, format!("a hint of `{}` costs less than the one before it: whoever took that paid for nothing", task.id));
+            found.warn(
+                "hint-order",
+                &mark,
+                format!(
+                    "a hint for `{}` costs less than the one before it; put cheaper hints first",
+                    task.id
+                ),
+            );
         }
         let texts: std::collections::BTreeSet<_> =
             task.hints.iter().map(|hint| hint.text.trim()).collect();
@@ -258,17 +265,17 @@ fn look_at_tasks(lab: &Lab, found: &mut Found) {
             found.warn(
                 "dead-hint",
                 &mark,
-                format!("two hints of `{}` say the same", task.id),
+                format!("two hints for `{}` are identical", task.id),
             );
         }
-        // Lines of paragraphs are filled anew, those of blocks stand as they are written.
+        // Paragraphs are reflowed, but indented blocks are printed verbatim.
         let is_wide = |line: &&str| line.starts_with("    ") && line.chars().count() > WIDEST;
         if let Some(line) = task.text.lines().find(is_wide) {
             found.warn(
                 "wide-block",
                 line.trim(),
                 format!(
-                    "a block of `{}` is wider than a terminal of 80 columns",
+                    "an indented block in `{}` doesn't fit in 80 columns",
                     task.id
                 ),
             );
@@ -279,7 +286,7 @@ fn look_at_tasks(lab: &Lab, found: &mut Found) {
                 "task-never-lost",
                 &mark,
                 format!(
-                    "no wrong turn loses `{}`: its checks are only shown to pass",
+                    "no wrong turn loses `{}`: its checks are never tested with a wrong answer",
                     task.id
                 ),
             );
@@ -287,7 +294,7 @@ fn look_at_tasks(lab: &Lab, found: &mut Found) {
     }
 }
 
-/// Asks bash whether it could run a script.
+/// Checks a script's syntax with `bash -n`.
 fn check_script(lab: &Lab, script: &Script, found: &mut Found) -> Result<(), Error> {
     let path = lab.dir.join(&script.file);
     let trouble = |source| Error::Io {
@@ -304,7 +311,7 @@ fn check_script(lab: &Lab, script: &Script, found: &mut Found) -> Result<(), Err
         .spawn()
         .map_err(trouble)?;
     if let Some(mut stdin) = bash.stdin.take() {
-        // It has stopped reading at a mistake.
+        // bash stops reading at the first error.
         let _ = stdin.write_all(text.as_bytes());
     }
     let output = bash.wait_with_output().map_err(trouble)?;

@@ -1,4 +1,4 @@
-//! `list`: the labs that can be started, and those that were.
+//! `list`: shows all labs and exams with their state and best result.
 
 use std::path::Path;
 
@@ -30,13 +30,13 @@ pub struct Row {
     pub points: Option<u32>,
     /// `running`, `interrupted`, or empty.
     pub state: &'static str,
-    /// Whether this machine can map the users that the lab needs, or a lab of the exam.
+    /// Whether this machine can map all users that the lab or exam requires.
     pub has_users: bool,
     pub started_at: Option<String>,
     pub seed: Option<u64>,
-    /// What the lab came to when it was graded last, if its run is still there.
+    /// The latest grade, if the run still exists.
     pub grade: Option<Grade>,
-    /// The best that it ever came to, if it was graded.
+    /// The best result so far; `None` if it was never graded.
     pub best: Option<Best>,
 }
 
@@ -48,7 +48,7 @@ pub fn run(args: &List) -> Result<u8, Error> {
         println!("{text}");
         return Ok(status::DONE);
     }
-    // The labs are listed whatever is wrong with their order.
+    // List the labs even if `order.toml` is invalid.
     let order = find::order().unwrap_or_else(|error| {
         error.show();
         Order::default()
@@ -60,7 +60,7 @@ pub fn run(args: &List) -> Result<u8, Error> {
 pub const LAB: &str = "lab";
 pub const EXAM: &str = "exam";
 
-/// The labs in groups, then those that are in none, then the exams.
+/// Lists the labs by group, then ungrouped labs, then exams.
 fn table(rows: &[Row], order: &Order, page: Page) -> String {
     let width = rows.iter().map(|row| row.lab.len()).max();
     let width = width.unwrap_or(0).max(4);
@@ -113,7 +113,7 @@ fn capital(text: &str) -> String {
     })
 }
 
-/// A result for people: `solved`, `4.4 of 10`. Empty if nothing was earned.
+/// Formats a result as `solved` or `4.4 of 10`; empty for zero points.
 pub fn result(best: &Best) -> String {
     match (best.solved, best.earned_hundredths) {
         (true, _) => "solved".into(),
@@ -123,8 +123,7 @@ pub fn result(best: &Best) -> String {
 }
 
 impl Row {
-    /// The best result and the state for people. Of a lab, a result says more than that it was
-    /// left.
+    /// The text of the STATE column. For a lab, a result replaces `interrupted`.
     pub fn shown(&self) -> String {
         let best = self
             .best
@@ -143,12 +142,12 @@ impl Row {
     }
 }
 
-/// Whether the lab in `dir` needs users besides root. One with mistakes does not.
+/// Whether the lab in `dir` requires users other than root; false if it is invalid.
 fn needs_users(dir: &Path) -> bool {
     lab_format::load(dir, 0).is_ok_and(|lab| lab.cluster.users)
 }
 
-/// The exam packs, with what is known of those that were begun.
+/// One row per exam pack.
 fn exams(maps_users: bool) -> Result<Vec<Row>, Error> {
     let home = stage::home()?;
     let mut rows = Vec::new();
@@ -161,7 +160,7 @@ fn exams(maps_users: bool) -> Result<Vec<Row>, Error> {
             kind: EXAM,
             title: loaded
                 .as_ref()
-                .map_or("(mistakes in the pack)".into(), |pack| pack.title.clone()),
+                .map_or("(errors in the pack)".into(), |pack| pack.title.clone()),
             minutes: loaded.as_ref().map(|pack| pack.minutes),
             points: None,
             state: match &sitting {
@@ -181,7 +180,7 @@ fn exams(maps_users: bool) -> Result<Vec<Row>, Error> {
     Ok(rows)
 }
 
-/// Everything that can be started, and what was.
+/// One row per lab and exam, including sessions of labs outside the search path.
 ///
 /// # Errors
 /// The sessions can't be listed.
@@ -189,7 +188,7 @@ pub fn rows() -> Result<Vec<Row>, Error> {
     let mut rows = Vec::new();
     let maps_users = sandbox::maps_users();
     for dir in find::all() {
-        // A lab with mistakes is listed too; starting it shows them.
+        // Invalid labs are listed too; `start` shows their errors.
         let name = dir
             .file_name()
             .unwrap_or_default()
@@ -200,7 +199,7 @@ pub fn rows() -> Result<Vec<Row>, Error> {
             kind: LAB,
             title: loaded
                 .as_ref()
-                .map_or("(mistakes in lab.toml)".into(), |l| l.title.clone()),
+                .map_or("(errors in lab.toml)".into(), |l| l.title.clone()),
             minutes: loaded.as_ref().map(|lab| lab.minutes),
             points: loaded.as_ref().map(lab_format::Lab::points),
             has_users: maps_users || loaded.is_none_or(|lab| !lab.cluster.users),

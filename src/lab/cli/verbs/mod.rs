@@ -1,4 +1,4 @@
-//! One file a verb.
+//! kubedrill's commands, one per file.
 
 mod bench;
 mod check;
@@ -26,10 +26,10 @@ use crate::{args::Verb, error::Error, stage};
 
 pub use standing::run as standing;
 
-/// Runs a verb and says with which status to end.
+/// Runs a command and returns its exit status.
 ///
 /// # Errors
-/// It came to no result.
+/// The command failed. An unsolved lab is a status, not an error.
 pub fn run(verb: Verb) -> Result<u8, Error> {
     match verb {
         Verb::Start(args) => start::run(args),
@@ -52,14 +52,14 @@ pub fn run(verb: Verb) -> Result<u8, Error> {
     }
 }
 
-/// The session called `name`, which may be the path of its lab, whether it exists or not.
+/// The session for a lab's name or path. It need not exist.
 fn named(home: &Path, name: &str) -> Session {
     let trimmed = name.trim_end_matches('/');
     Session::at(home, trimmed.rsplit('/').next().unwrap_or(trimmed))
 }
 
-/// The session that a person means: the one that is named, or the only one that
-/// `fits`, which the message calls `what`: of one lab, and of several, with how to name one.
+/// The session named `wanted`, or else the only one that `fits`. `one` and `several` complete the
+/// error messages "no lab …" and "several labs …".
 fn session(
     wanted: Option<&str>,
     fits: impl Fn(&Session) -> bool,
@@ -87,14 +87,18 @@ fn session(
     }
 }
 
-/// The session that a person means, which must run.
+/// The session named `wanted`, which must be running, or else the only running one.
 fn running(wanted: Option<&str>) -> Result<Session, Error> {
-    let session = session(wanted, Session::is_running, ("runs", "run; name one of"))?;
+    let session = session(
+        wanted,
+        Session::is_running,
+        ("is running", "are running; name one of"),
+    )?;
     if session.is_running() {
         return Ok(session);
     }
     Err(Error::Usage(format!(
-        "the lab `{0}` does not run; `kubedrill start {0}` picks it up again",
+        "the lab `{0}` is not running; `kubedrill start {0}` resumes it",
         session.name
     )))
 }

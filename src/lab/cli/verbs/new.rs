@@ -1,4 +1,4 @@
-//! `new`: a folder with a small lab that verifies, to begin from.
+//! `new`: creates a small working lab to start from.
 
 use std::{fs, path::Path};
 
@@ -13,22 +13,22 @@ title = "Keep a value in a ConfigMap"
 minutes = 5
 competencies = ["workloads/configmaps-secrets"]
 intro = """
-What the learner must know before the first task. One paragraph is enough.
+What students need to know before the first task. One paragraph is enough.
 """
 review = """
-What is worth knowing afterwards: why it worked, not how.
+Shown once the lab is solved. Explain why the solution works.
 """
 
 [cluster]
 control_planes = 1
 workers = 0
 
-# Drawn anew for every run, so that no answer from elsewhere fits. Texts use a variable
-# as a template, scripts find it in their environment.
+# Random for each run, so that copied answers don't work. Strings in this file are
+# templates; scripts find the variables in their environment.
 [vars]
 owner = { pick = ["ada", "grace", "barbara"] }
 
-# What the learner finds; leave it out if an untouched cluster will do.
+# Runs before the lab opens. Leave it out if a fresh cluster is enough.
 [[setup]]
 run = "kubectl create namespace team"
 
@@ -36,16 +36,16 @@ run = "kubectl create namespace team"
 id = "config"
 points = 2
 text = """
-Create a ConfigMap `owner` in the namespace `team`, in which the key `name` is
+Create a ConfigMap `owner` in the namespace `team`, with the key `name` set to
 `{{ owner }}`.
 """
 hints = [
-  { cost = 0, text = "`kubectl create configmap --help` shows how values are given." },
-  { cost = 20, text = "A namespace is named with --namespace, or -n." },
+  { cost = 0, text = "`kubectl create configmap --help` shows how to set values." },
+  { cost = 20, text = "Select the namespace with --namespace or -n." },
   { cost = 50, text = "kubectl create configmap owner -n team --from-literal=name={{ owner }}" },
 ]
 
-# All checks of a task must pass. The reference of the probes is in the book.
+# All checks of a task must pass. `kubedrill schema reference` lists the probes.
 [[task.check]]
 object = "configmap/owner"
 namespace = "team"
@@ -67,11 +67,11 @@ loses = ["config"]
 says = ".data.name is someone"
 "#;
 
-const SOLUTION: &str = "# What a learner would type.
+const SOLUTION: &str = "# What a student would type.
 kubectl create configmap owner -n team --from-literal=name=$owner
 ";
 
-const OTHER_VALUE: &str = "# Gives another name.
+const OTHER_VALUE: &str = "# Uses the wrong name.
 kubectl create configmap owner -n team --from-literal=name=someone
 ";
 
@@ -87,12 +87,12 @@ pub fn run(args: &New) -> Result<u8, Error> {
         .filter(|name| is_id(name))
         .ok_or_else(|| {
             Error::Usage(format!(
-                "{} names no lab: its last part must be lower-case letters, digits and hyphens",
+                "{}: a lab's name must consist of lower-case letters, digits and hyphens",
                 dir.display()
             ))
         })?;
     if dir.exists() {
-        return Err(Error::Usage(format!("{} exists already", dir.display())));
+        return Err(Error::Usage(format!("{} already exists", dir.display())));
     }
     write(&dir.join("lab.toml"), &LAB.replace("@ID@", id))?;
     write(&dir.join("solutions/create.sh"), SOLUTION)?;
@@ -100,10 +100,10 @@ pub fn run(args: &New) -> Result<u8, Error> {
     write(&dir.join("wrong/other-value.sh"), OTHER_VALUE)?;
     let shown = dir.display();
     eprintln!(
-        "{shown}/lab.toml is a lab that verifies; make it yours.\n\n  \
-         kubedrill start {shown}    as a learner meets it\n  \
-         kubedrill lint {shown}     what is missing\n  \
-         kubedrill verify {shown}   whether it grades what it says"
+        "Created a working lab. Edit {shown}/lab.toml to make it your own.\n\n  \
+         kubedrill start {shown}    try it as a student\n  \
+         kubedrill lint {shown}     check its files\n  \
+         kubedrill verify {shown}   test that it grades correctly"
     );
     Ok(status::DONE)
 }

@@ -1,4 +1,4 @@
-//! `play`: an accepted solution, step by step before one's eyes, then the grade.
+//! `play`: runs a solution step by step, then grades it.
 
 use std::{
     io::{self, IsTerminal, Read, Write},
@@ -22,7 +22,7 @@ use crate::{
     stage::{self, Stage},
 };
 
-/// Ends the output of a step; no command prints it.
+/// Marks the end of a command's output. Commands don't print this byte.
 const MARK: u8 = 0x1e;
 
 pub fn run(args: &Play) -> Result<u8, Error> {
@@ -37,13 +37,13 @@ pub fn run(args: &Play) -> Result<u8, Error> {
         .checked_sub(1)
         .and_then(|at| lab.solutions.get(at))
     else {
-        let message = format!("the lab has the solutions 1 to {}", lab.solutions.len());
+        let message = format!("--solution must be between 1 and {}", lab.solutions.len());
         return Err(Error::Usage(message));
     };
     let (title, steps) = (solution.title.clone(), steps(&solution.text));
     let lab = lab_format::load_with(&dir, seed, &solution.given)?;
     let session = Session::at(&stage::home()?, &format!("play-{}", lab.id));
-    // What was only to be watched is not gone on with.
+    // A demonstration is never resumed.
     interrupt::arm(&session, || None)?;
     let stage = Stage::prepare(lab, session.clone(), stage::engine(&args.engine))?;
     let page = Page::for_stdout();
@@ -61,16 +61,16 @@ pub fn run(args: &Play) -> Result<u8, Error> {
         .show(begin.as_bytes())
         .and_then(|()| perform(&stage, &steps, &mut screen, paint));
     played.map_err(|source| Error::Io {
-        what: "play on",
+        what: "run the solution on",
         path: stage.lab.home_node().into(),
         source,
     })?;
     let report = {
-        let line = Looking::on_stderr("looking");
+        let line = Looking::on_stderr("checking");
         stage.check(&|what| line.at(what))?
     };
     let text = render::report(&report, Some(&stage.lab), page.whole());
-    // Who has gone away misses nothing.
+    // The reader may be gone.
     let _ = screen.show(text.as_bytes());
     stage.fabric.stop()?;
     drop(stage);
@@ -111,16 +111,16 @@ fn perform(stage: &Stage, steps: &[Step], screen: &mut Screen, paint: Paint) -> 
     screen.pause(paint)
 }
 
-/// The terminal, on which nothing scrolls away before it was read.
+/// A simple pager that pauses before output scrolls off the screen.
 struct Screen {
     out: io::Stdout,
     /// Whether commands are typed letter by letter.
     types: bool,
-    /// Lines that may be printed between two pauses; `None` if nobody is there to end one.
+    /// The maximum number of lines between pauses; `None` disables pausing.
     room: Option<usize>,
     /// Lines since the last pause.
     lines: usize,
-    /// Characters on the last of them.
+    /// Characters on the current line.
     column: usize,
     columns: usize,
 }
@@ -145,7 +145,7 @@ impl Screen {
             self.out.write_all(&text[..=end])?;
             self.column += String::from_utf8_lossy(&text[..end]).chars().count();
             text = &text[end + 1..];
-            // A long line takes several.
+            // A long line wraps onto several rows.
             self.lines += 1 + self.column.saturating_sub(1) / self.columns;
             self.column = 0;
             if self.room.is_some_and(|room| self.lines >= room) {
@@ -170,8 +170,8 @@ impl Screen {
         self.show(format!("{command}\n").as_bytes())
     }
 
-    /// Waits for Enter if something was printed since the last time; the end of the input ends
-    /// all pauses.
+    /// Waits for Enter if anything was printed since the last pause. `q` or the end of input
+    /// disables pausing.
     fn pause(&mut self, paint: Paint) -> io::Result<()> {
         if self.room.is_none() || self.lines == 0 {
             return Ok(());
@@ -179,12 +179,12 @@ impl Screen {
         write!(
             self.out,
             "{}",
-            paint.dim("-- Enter goes on, q goes on to the end --")
+            paint.dim("-- Enter to continue, q to run to the end --")
         )?;
         self.out.flush()?;
         let mut answer = String::new();
         let read = io::stdin().read_line(&mut answer)?;
-        // Enter has left the line; it is made empty for what comes.
+        // Enter moved the cursor down. Move back up and erase the prompt.
         let up = if read == 0 { "" } else { "\x1b[A" };
         write!(self.out, "{up}\r\x1b[K")?;
         if read == 0 || answer.trim() == "q" {

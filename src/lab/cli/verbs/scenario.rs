@@ -1,5 +1,4 @@
-//! One run of a lab in a process and a home of its own: `verify` and `bench` are made
-//! of these.
+//! Runs a lab in a child process with a temporary home directory, for `verify` and `grade`.
 
 use std::{
     collections::BTreeMap,
@@ -22,37 +21,37 @@ use crate::{
     limits::Limits,
 };
 
-/// What a run came to.
+/// The result of a run.
 #[derive(Debug)]
 pub struct Run {
     pub report: Report,
-    /// Everything that was printed on the way.
+    /// All output except the grade.
     pub transcript: String,
     pub took: Duration,
 }
 
-/// A home for sessions that goes with the value.
+/// Creates a home directory for sessions that is deleted on drop.
 ///
 /// # Errors
-/// It can't be made.
+/// It can't be created.
 pub fn temporary_home() -> Result<tempfile::TempDir, Error> {
     tempfile::Builder::new()
         .prefix("kubedrill-")
-        // The lab's users are others to the host, and must get through.
+        // The lab's users are different users on the host and must be able to traverse it.
         .permissions(std::fs::Permissions::from_mode(0o755))
         .tempdir()
         .map_err(|source| Error::Io {
-            what: "make",
-            path: "a folder for a run of the lab".into(),
+            what: "create",
+            path: "a temporary directory for the lab".into(),
             source,
         })
 }
 
-/// Starts the lab in `dir` with the values of `given`, runs `script` on its first node
-/// within `limits`, and grades it. Nothing of the run is left afterwards.
+/// Starts the lab in `dir` with the variables in `given`, runs `script` on its first node within
+/// `limits`, grades it and deletes it.
 ///
 /// # Errors
-/// There is no grade.
+/// The run produced no grade.
 pub fn run(
     dir: &Path,
     seed: u64,
@@ -81,20 +80,20 @@ pub fn run(
     })
 }
 
-/// What a verb that grades came to.
+/// The result of a command that prints a grade.
 #[derive(Debug)]
 pub struct Ran<T> {
     pub grade: T,
-    /// Everything that was printed on the way.
+    /// All output except the grade.
     pub transcript: String,
     pub took: Duration,
 }
 
-/// Runs a verb of this program in a home of its own, with `script` as its standard input,
-/// and reads the grade that it prints.
+/// Runs a kubedrill command in a temporary home directory with `script` as its standard input, and
+/// parses the grade that it prints.
 ///
 /// # Errors
-/// There is no grade.
+/// The run produced no grade.
 pub fn run_program<T: DeserializeOwned>(
     args: &[OsString],
     seed: u64,
@@ -113,9 +112,9 @@ pub fn run_program<T: DeserializeOwned>(
     let mut input = tempfile::tempfile().map_err(io("write the script of"))?;
     input.write_all(script).map_err(io("write the script of"))?;
     input.rewind().map_err(io("write the script of"))?;
-    let mut talk = tempfile::tempfile().map_err(io("keep the words of"))?;
-    let stderr: File = talk.try_clone().map_err(io("keep the words of"))?;
-    // The program that runs, even when a new build has taken its path meanwhile.
+    let mut talk = tempfile::tempfile().map_err(io("capture the output of"))?;
+    let stderr: File = talk.try_clone().map_err(io("capture the output of"))?;
+    // This is the running binary even if a new build has replaced the file.
     let mut command = Command::new("/proc/self/exe");
     command
         .args(args)
@@ -137,10 +136,10 @@ pub fn run_program<T: DeserializeOwned>(
     }
     let output = command.output().map_err(io("start"))?;
     let mut transcript = String::new();
-    talk.rewind().map_err(io("read the words of"))?;
+    talk.rewind().map_err(io("read the output of"))?;
     let mut bytes = Vec::new();
     talk.read_to_end(&mut bytes)
-        .map_err(io("read the words of"))?;
+        .map_err(io("read the output of"))?;
     transcript.push_str(&String::from_utf8_lossy(&bytes));
     let graded = output
         .status
@@ -160,7 +159,7 @@ pub fn run_program<T: DeserializeOwned>(
     }
 }
 
-/// What a run printed, so that none of it acts where it is shown.
+/// Quotes a run's output, with control characters escaped.
 fn quoted(transcript: &str) -> String {
     let lines = transcript.trim().lines();
     let lines: Vec<_> = lines.map(|line| format!("  | {}", visible(line))).collect();

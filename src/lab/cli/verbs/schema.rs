@@ -1,4 +1,4 @@
-//! `schema`: what files and grades look like, for editors and for programs.
+//! `schema`: prints JSON schemas for lab files, packs and reports.
 
 use grade::{Paper, Report};
 

@@ -1,4 +1,4 @@
-//! `shell`: one more shell on a node of a lab that runs, by itself or in an exam.
+//! `shell`: opens another shell on a node of a running lab or exam.
 
 use std::io::{self, IsTerminal};
 
@@ -13,10 +13,10 @@ use crate::{
     sitting, stage,
 };
 
-/// The exit status of a shell whose node went away under it.
+/// The exit status of a shell that was killed because its node stopped.
 const KILLED: u8 = 137;
 
-/// The lab that runs in an exam, if it is the one that is wanted.
+/// The running lab of an exam. `wanted` names the lab or the exam; `None` matches any.
 fn lab_of_an_exam(wanted: Option<&str>) -> Result<Option<Session>, Error> {
     for room in Session::all(&sitting::home(&stage::home()?))? {
         let labs = Session::all(room.dir())?;
@@ -30,7 +30,7 @@ fn lab_of_an_exam(wanted: Option<&str>) -> Result<Option<Session>, Error> {
     Ok(None)
 }
 
-/// The lab that a person means, which must run, by itself or in an exam.
+/// Finds a running lab, either standalone or in an exam.
 pub(super) fn running(wanted: Option<&str>) -> Result<Session, Error> {
     match super::running(wanted) {
         Ok(session) => Ok(session),
@@ -46,7 +46,7 @@ pub fn run(args: &Shell) -> Result<u8, Error> {
     };
     let session = running(wanted)?;
     let Some(fabric) = Fabric::attach(&session.fabric_dir())? else {
-        let message = format!("the nodes of `{}` are not up", session.name);
+        let message = format!("the nodes of `{}` are not running", session.name);
         return Err(Error::Usage(message));
     };
     let node = match wanted_node {
@@ -59,7 +59,10 @@ pub fn run(args: &Shell) -> Result<u8, Error> {
     };
     let nodes = fabric.nodes();
     if !nodes.contains(&node) {
-        let message = format!("there is no node `{node}`; there are {}", nodes.join(", "));
+        let message = format!(
+            "there is no node `{node}`; choose from {}",
+            nodes.join(", ")
+        );
         return Err(Error::Usage(message));
     }
     let mut shell = if io::stdin().is_terminal() {
@@ -72,11 +75,11 @@ pub fn run(args: &Shell) -> Result<u8, Error> {
         path: node.into(),
         source,
     })?;
-    // A signal that ended it has ended the node, or the whole lab.
+    // If the shell was killed, its node or the whole lab was stopped.
     let code = ended.code().and_then(|code| u8::try_from(code).ok());
     if code.is_none_or(|code| code == KILLED) {
         let words = format!(
-            "The node was switched off: the lab `{}` was left, ended or begun again.",
+            "The node was switched off: the lab `{}` was exited, stopped or reset.",
             session.name
         );
         eprintln!("\n{}", Page::for_stderr().hang("", "", &words));

@@ -1,4 +1,4 @@
-//! `kubedrill` alone: where one stands, and what to do next.
+//! `kubedrill` without a command: shows the student's progress and what to do next.
 
 use std::{cmp::Reverse, time::Duration};
 
@@ -19,14 +19,14 @@ use crate::{
     render::minutes,
 };
 
-/// Labs that belong together, and what became of them.
+/// The totals for a group of labs.
 #[derive(Debug, Default, Serialize)]
 struct Tally {
     about: String,
     labs: usize,
     solved: usize,
     points: u32,
-    /// Hundredths of a point, of the best run of each lab.
+    /// The sum of each lab's best score, in hundredths of a point.
     earned_hundredths: u32,
 }
 
@@ -48,10 +48,10 @@ impl Tally {
     }
 }
 
-/// What a learner may do next.
+/// The suggested next step.
 #[derive(Debug, Serialize)]
 struct Next {
-    /// As it is typed; empty if nothing is left to do.
+    /// The command to type; empty if nothing is left to do.
     command: String,
     why: String,
 }
@@ -60,16 +60,16 @@ struct Next {
 struct Standing {
     all: Tally,
     groups: Vec<Tally>,
-    /// Labs and exams that run.
+    /// Running labs and exams.
     running: Vec<String>,
-    /// Those whose files are kept.
+    /// Labs and exams that can be resumed.
     interrupted: Vec<String>,
     next: Next,
 }
 
 pub fn run(format: Format) -> Result<u8, Error> {
     let rows = rows()?;
-    // Where one stands is told whatever is wrong with the order; `list` shows that.
+    // Ignore an invalid `order.toml`; `list` reports it.
     let order = find::order().unwrap_or_default();
     let standing = standing(&rows, &order);
     match format {
@@ -85,7 +85,7 @@ pub fn run(format: Format) -> Result<u8, Error> {
 
 fn standing(rows: &[Row], order: &Order) -> Standing {
     let labs = || rows.iter().filter(|row| row.kind == LAB);
-    // Several folders of labs may have the same groups: each lab counts once.
+    // Several directories may define the same groups. Count each lab once.
     let mut left: Vec<&Row> = labs().collect();
     let mut groups = Vec::new();
     for group in &order.groups {
@@ -115,7 +115,7 @@ fn is_solved(row: &Row) -> bool {
     row.best.as_ref().is_some_and(|best| best.solved)
 }
 
-/// What runs comes before what was left, what was left before what is new.
+/// Suggests an unfinished exam, a running lab, an interrupted one or a new one, in this order.
 fn next(rows: &[Row], order: &Order) -> Next {
     let about = |row: &Row| match row.minutes {
         Some(minutes) => format!("{}, about {minutes} minutes", row.title),
@@ -126,7 +126,7 @@ fn next(rows: &[Row], order: &Order) -> Next {
         rows.find(|row| row.kind == kind && row.state == state)
     };
     let exam = in_state(EXAM, "running");
-    // Its clock runs, whatever else does.
+    // An interrupted exam comes first because its clock is running.
     if let (None, Some(row)) = (exam, in_state(EXAM, "interrupted")) {
         return Next {
             command: format!("kubedrill exam {}", row.lab),
@@ -140,7 +140,7 @@ fn next(rows: &[Row], order: &Order) -> Next {
         };
         return Next {
             command: format!("kubedrill shell{which}"),
-            why: format!("Opens one more shell in {}, which runs", row.lab),
+            why: format!("Opens another shell in {}, which is running", row.lab),
         };
     }
     let is_left = |row: &&Row| row.kind == LAB && row.state == "interrupted" && !is_solved(row);
@@ -148,7 +148,7 @@ fn next(rows: &[Row], order: &Order) -> Next {
     if let Some(row) = left.max_by_key(|row| &row.started_at) {
         return Next {
             command: format!("kubedrill start {}", row.lab),
-            why: format!("Goes on where you left: {}", about(row)),
+            why: format!("Continues where you left off: {}", about(row)),
         };
     }
     let labs = order.groups.iter().flat_map(|group| &group.labs);
@@ -172,16 +172,18 @@ fn next(rows: &[Row], order: &Order) -> Next {
         },
         None if rows.iter().any(|row| !is_solved(row)) => Next {
             command: "kubedrill doctor".into(),
-            why: "Says what this machine lacks for the labs that are left".into(),
+            why: "Shows what this machine needs for the remaining labs".into(),
         },
         None => Next {
             command: String::new(),
-            why: "All is solved. `kubedrill start LAB --again` draws other values.".into(),
+            why: "You have solved everything. `kubedrill start LAB --again` repeats a lab with \
+                 new values."
+                .into(),
         },
     }
 }
 
-/// What is left of the time of an exam that was interrupted.
+/// Describes the time left in an interrupted exam.
 fn clock(row: &Row) -> String {
     let begun = row
         .started_at
@@ -194,18 +196,18 @@ fn clock(row: &Row) -> String {
         Some(left) if !left.is_zero() => {
             format!("{} left, the clock is running", minutes(left))
         }
-        _ => "the time is up, and what is there will be graded".into(),
+        _ => "time is up, and your work so far will be graded".into(),
     }
 }
 
-/// So many that run or were left are shown by themselves.
+/// How many unfinished labs and exams are listed individually.
 const SHOWN: usize = 3;
 
 fn for_people(standing: &Standing, rows: &[Row], page: Page) -> String {
     let paint = page.paint;
     let all = &standing.all;
     let head = match all.solved {
-        0 => format!("{} labs are here, and none is solved yet.", all.labs),
+        0 => format!("{} labs available, none solved yet.", all.labs),
         solved => format!(
             "{solved} of {} labs solved, {} of {} points.",
             all.labs,
@@ -232,7 +234,7 @@ fn for_people(standing: &Standing, rows: &[Row], page: Page) -> String {
     let exams = exams.map(|row| {
         let shown = row.shown();
         let shown = if shown.is_empty() {
-            "not sat yet"
+            "not taken yet"
         } else {
             &shown
         };
@@ -258,14 +260,14 @@ fn for_people(standing: &Standing, rows: &[Row], page: Page) -> String {
     fit(parts, page)
 }
 
-/// What runs and what was left unsolved, a line each.
+/// One line for each running or unfinished lab and exam.
 fn begun(rows: &[Row], page: Page) -> String {
     let is_open = |row: &&Row| match row.state {
         "interrupted" => row.kind == EXAM || !is_solved(row),
         state => !state.is_empty(),
     };
     let mut begun: Vec<&Row> = rows.iter().filter(is_open).collect();
-    // Exams first, as their clocks run; then what runs, then what was left last.
+    // Exams first, since their clocks are running; then running labs; then the newest.
     begun.sort_by_key(|row| Reverse((row.kind == EXAM, row.state, &row.started_at)));
     let mut text = String::new();
     for row in begun.iter().take(SHOWN) {
@@ -273,17 +275,17 @@ fn begun(rows: &[Row], page: Page) -> String {
         let line = match row.state {
             "interrupted" if row.kind == EXAM => format!("Exam `{}`: {}.", row.lab, clock(row)),
             "running" if row.kind == EXAM => {
-                format!("The exam `{}` runs, started {since}.", row.lab)
+                format!("The exam `{}` is running, started {since}.", row.lab)
             }
-            "running" => format!("{} runs, started {since}.", row.lab),
-            _ => format!("{} was started {since} and left.", row.lab),
+            "running" => format!("{} is running, started {since}.", row.lab),
+            _ => format!("{} is unfinished, started {since}.", row.lab),
         };
         text += &gist(&line, page.columns.unwrap_or(usize::MAX));
         text.push('\n');
     }
     if begun.len() > SHOWN {
         text += &format!(
-            "{} more were started; `kubedrill list` has them.\n",
+            "… and {} more; see `kubedrill list`.\n",
             begun.len() - SHOWN
         );
     }
@@ -420,7 +422,7 @@ mod tests {
             "Next: `kubedrill exam exam-one`",
         ] {
             assert!(
-                text.contains(words) || text.contains("none is solved"),
+                text.contains(words) || text.contains("none solved"),
                 "{text}"
             );
         }

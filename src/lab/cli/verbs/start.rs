@@ -1,4 +1,4 @@
-//! `start`: the lab comes up, the learner works, the lab is graded.
+//! `start`: boots a lab, runs a shell or a script in it, and grades the result.
 
 use std::{
     io::{self, IsTerminal, Write},
@@ -39,7 +39,7 @@ pub fn run(args: Start) -> Result<u8, Error> {
     interrupt::arm(&session, move || {
         watched.load().is_ok_and(|record| record.ready).then(|| {
             format!(
-                "`kubedrill start {0}` goes on, `kubedrill stop {0}` removes the lab",
+                "`kubedrill start {0}` resumes the lab, `kubedrill stop {0}` deletes it",
                 watched.name
             )
         })
@@ -67,8 +67,8 @@ pub fn run(args: Start) -> Result<u8, Error> {
         attend(&stage, &wishes)?;
         if wishes.stop.load(Ordering::SeqCst) {
             drop(stage);
-            // The shell's prompt has not ended its line.
-            eprintln!("\nAnother terminal has ended this lab.");
+            // The cursor is still on the prompt's line.
+            eprintln!("\nThis lab was stopped from another terminal.");
             return super::stop::remove(&session);
         }
         if !wishes.reset.load(Ordering::SeqCst) {
@@ -82,16 +82,16 @@ pub fn run(args: Start) -> Result<u8, Error> {
     farewell(&stage, &wishes)
 }
 
-/// Whether an earlier run shall go on. A person is asked when the flags do not say.
+/// Whether to resume an earlier run. Asks the user unless a flag decides.
 fn wants_resume(args: &Start, session: &Session, interactive: bool) -> Result<bool, Error> {
     if session.is_running() {
         return Err(lab_format::session::Error::Busy(session.name.clone()).into());
     }
     if args.resume {
-        // Killed early, a run may have left a folder and nothing to tell of itself.
+        // A run that was killed early may have left a directory without a record.
         let missing = !session.exists() && session.dir().exists();
         if missing || !session.load()?.ready {
-            let message = "the earlier run never came to its start; use --again";
+            let message = "the earlier run never finished starting; use --again";
             return Err(Error::Usage(message.into()));
         }
         return Ok(true);
@@ -106,28 +106,28 @@ fn wants_resume(args: &Start, session: &Session, interactive: bool) -> Result<bo
     if args.discard {
         return Ok(false);
     }
-    // What somebody made is not thrown away without a word.
+    // Never delete someone's work silently.
     Err(Error::Usage(format!(
-        "`{}` was started {} and its files are kept: --resume goes on with them, --again throws \
-         them away, --discard too, and removes the lab at the end",
+        "`{}` was started {} and its files still exist: use --resume to continue, --again to \
+         start over, or --discard to start over and delete the lab afterwards",
         session.name,
         ago(&record.started_at)
     )))
 }
 
-/// Asks a person whether what was begun shall go on.
+/// Asks the user whether to resume (true) or start over.
 pub(super) fn goes_on(what: &str, started_at: &str) -> Result<bool, Error> {
     let question = format!(
-        "You started {what} {} and left it. [g]o on with it, or [b]egin again? [G/b] ",
+        "You started {what} {}. [r]esume it, or [s]tart over? [R/s] ",
         ago(started_at)
     );
-    match question::ask(&question, &[('g', "go on"), ('b', "begin again")]) {
+    match question::ask(&question, &[('r', "resume"), ('s', "start over")]) {
         Some(chosen) => Ok(chosen == 0),
         None => Err(Error::Usage("no answer; use --resume or --again".into())),
     }
 }
 
-/// How long ago `moment` was, for people: to the minute, the hour or the day.
+/// Formats how long ago `moment` was, in minutes, hours or days.
 pub(super) fn ago(moment: &str) -> String {
     let Ok(moment) = moment.parse::<jiff::Timestamp>() else {
         return format!("at {moment}");
@@ -160,7 +160,7 @@ fn greet(stage: &Stage) -> Result<(), Error> {
     Ok(())
 }
 
-/// Runs the learner's shell, and answers its words meanwhile.
+/// Runs the student's shell and serves its lab commands.
 fn attend(stage: &Stage, wishes: &Wishes) -> Result<(), Error> {
     let mut shell = stage.fabric.shell(stage.lab.home_node())?;
     serving(stage, wishes, || {
@@ -181,7 +181,7 @@ pub(super) fn serving<T>(
 ) -> Result<T, Error> {
     let listener = serve::listen(&stage.session.socket())?;
     let done = AtomicBool::new(false);
-    // The nodes die with the thread that made them, so the work stays on this one.
+    // The nodes die with the thread that spawned them, so `work` stays on this thread.
     std::thread::scope(|scope| {
         scope.spawn(|| serve::serve(&listener, stage, wishes, &done));
         let result = work();
@@ -190,7 +190,7 @@ pub(super) fn serving<T>(
     })
 }
 
-/// Waits for the shell's end, or ends it when another terminal wants the lab.
+/// Waits for the shell to exit, or ends it when another terminal resets or stops the lab.
 fn wait(child: &mut Child, wishes: &Wishes, fabric: &Fabric) -> Result<(), Error> {
     let trouble = |source| Error::Io {
         what: "wait for",
@@ -202,8 +202,8 @@ fn wait(child: &mut Child, wishes: &Wishes, fabric: &Fabric) -> Result<(), Error
             return Ok(());
         }
         if wishes.any() {
-            // A shell at its prompt ignores polite signals. Without its node it ends,
-            // and the terminal is put back as it was.
+            // An interactive shell ignores SIGTERM. Stopping its node ends it and restores the
+            // terminal.
             fabric.stop()?;
             child.wait().map_err(trouble)?;
             return Ok(());
@@ -212,15 +212,15 @@ fn wait(child: &mut Child, wishes: &Wishes, fabric: &Fabric) -> Result<(), Error
     }
 }
 
-/// Grades what the learner left. A grade that they have just read is not told again.
+/// Grades the lab on exit. Omits the details if the last `check` showed the same.
 fn farewell(stage: &Stage, wishes: &Wishes) -> Result<u8, Error> {
     let report = {
-        let line = Looking::on_stderr("looking");
+        let line = Looking::on_stderr("checking");
         stage.check(&|what| line.at(what))
     };
     let words = format!(
         "The nodes are switched off. `kubedrill start {0}` picks up where you left off, \
-         `kubedrill stop {0}` removes the lab.",
+         `kubedrill stop {0}` deletes the lab.",
         stage.session.name
     );
     let page = Page::for_stdout();
@@ -237,12 +237,12 @@ fn farewell(stage: &Stage, wishes: &Wishes) -> Result<u8, Error> {
     let pace = remember(stage, &report);
     if wishes.was_told(&report) {
         println!(
-            "Graded as at your last `check`. {}",
+            "No change since your last `check`. {}",
             render::score(&report, page)
         );
         print!("{}", render::lead_on(&report, &stage.lab, page));
     } else {
-        // What may scroll away comes first.
+        // Print the review first, so that the grade stays on screen.
         if report.solved() && page.rows.is_some() {
             println!("{}\n", page.text("", &stage.lab.review));
         }
@@ -258,7 +258,7 @@ fn farewell(stage: &Stage, wishes: &Wishes) -> Result<u8, Error> {
     Ok(grade_status(&report))
 }
 
-/// Keeps a grade. That it can't be kept does not hide it.
+/// Saves a grade. A failure is only reported, so that the grade is still shown.
 fn remember(stage: &Stage, report: &Report) -> Pace {
     stage.remember(report).unwrap_or_else(|error| {
         error.show();
@@ -266,7 +266,7 @@ fn remember(stage: &Stage, report: &Report) -> Pace {
     })
 }
 
-/// No terminal: commands come on standard input, the grade comes at their end.
+/// Runs standard input as a script, then prints the grade.
 fn batch(stage: &Stage, args: &Start) -> Result<u8, Error> {
     eprintln!("Ready after {:.2} s.", stage.took.as_secs_f64());
     let exec = Exec {
@@ -291,7 +291,7 @@ fn batch(stage: &Stage, args: &Start) -> Result<u8, Error> {
             io::stderr(),
         );
         run.map_err(|source| Error::Io {
-            what: "run the commands on",
+            what: "run the script on",
             path: stage.lab.home_node().into(),
             source,
         })
@@ -305,19 +305,19 @@ fn batch(stage: &Stage, args: &Start) -> Result<u8, Error> {
         }
         Some(exceeded) if exceeded.ends_the_nodes() => {
             stage.fabric.stop()?;
-            eprintln!("Over the limit: {exceeded}. The nodes were ended; nothing is graded.");
+            eprintln!("Limit exceeded: {exceeded}. The nodes were stopped; nothing was graded.");
             grade::lost(&stage.lab, &exceeded.to_string())
         }
         Some(exceeded) => {
-            eprintln!("Over the limit: {exceeded}. What is there is graded.");
+            eprintln!("Limit exceeded: {exceeded}. Grading the current state.");
             Report {
-                remark: format!("{exceeded}; what was there then is graded"),
+                remark: format!("{exceeded}; the state at that point was graded"),
                 ..stage.check(&|_| ())?
             }
         }
         None => {
             if !ended.success() {
-                eprintln!("The commands ended with {ended}.");
+                eprintln!("The script ended with {ended}.");
             }
             stage.check(&|_| ())?
         }
@@ -325,7 +325,7 @@ fn batch(stage: &Stage, args: &Start) -> Result<u8, Error> {
     remember(stage, &report);
     let text = match args.format {
         Format::Json => serve::json(&report)?,
-        // Nobody can ask for the rest.
+        // Print the full report, since there is no shell in which to ask for more.
         Format::Text => render::report(&report, Some(&stage.lab), Page::for_stdout()),
     };
     io::stdout()

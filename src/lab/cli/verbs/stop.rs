@@ -1,4 +1,4 @@
-//! `stop`: ends a lab and removes everything of it.
+//! `stop`: stops a lab and deletes its files.
 
 use std::time::{Duration, Instant};
 
@@ -16,7 +16,7 @@ use crate::{
     sitting, stage,
 };
 
-/// How long the kubedrill that runs the lab may take to let go of it.
+/// How long to wait for the lab's process to release the session.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 pub fn run(args: &Which) -> Result<u8, Error> {
@@ -41,7 +41,7 @@ pub fn run(args: &Which) -> Result<u8, Error> {
         let begun = Instant::now();
         while session.is_running() {
             if begun.elapsed() > PATIENCE {
-                let message = format!("the kubedrill that runs `{}` does not end", session.name);
+                let message = format!("timed out waiting for the lab `{}` to stop", session.name);
                 return Err(Error::Failed(message));
             }
             std::thread::sleep(Duration::from_millis(20));
@@ -58,19 +58,22 @@ pub fn run(args: &Which) -> Result<u8, Error> {
 
 fn remove_exam(exam: &Session) -> Result<u8, Error> {
     if exam.is_running() {
-        let message = format!("the exam `{}` runs; its word `finish` ends it", exam.name);
+        let message = format!(
+            "the exam `{}` is running; type `finish` in its shell to end it",
+            exam.name
+        );
         return Err(Error::Usage(message));
     }
     let _lock = exam.lock()?;
     sitting::remove(exam)?;
-    eprintln!("The exam `{}` is gone.", exam.name);
+    eprintln!("The exam `{}` was deleted.", exam.name);
     Ok(status::DONE)
 }
 
-/// Removes a session that does not run.
+/// Deletes a session that isn't running.
 ///
 /// # Errors
-/// Something of it can't be removed.
+/// It is locked, or a file can't be deleted.
 pub fn remove(session: &Session) -> Result<u8, Error> {
     let _lock = session.lock()?;
     stage::remove(session)?;
@@ -78,7 +81,7 @@ pub fn remove(session: &Session) -> Result<u8, Error> {
     Ok(status::DONE)
 }
 
-/// Says that a lab was removed, and what is kept of it.
+/// Reports that a lab was deleted, and mentions its best result.
 fn tell_gone(session: &Session) -> Result<(), Error> {
     let best = progress::best(&stage::home()?, Kind::Lab, &session.name);
     let best = best.map_or(String::new(), |best| result(&best));
@@ -86,6 +89,6 @@ fn tell_gone(session: &Session) -> Result<(), Error> {
         true => String::new(),
         false => format!(" Your best result is kept: {best}."),
     };
-    eprintln!("The lab `{}` is gone.{kept}", session.name);
+    eprintln!("The lab `{}` was deleted.{kept}", session.name);
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! `grade`: submissions, each in a lab of its own and within limits.
+//! `grade`: runs each submission in its own cluster, with resource limits.
 
 use std::{
     collections::BTreeMap,
@@ -32,17 +32,17 @@ use crate::{
     serve::grade_status,
 };
 
-/// What a submission came to.
+/// The result for one submission.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub(super) struct Graded {
-    /// The file, as it was named.
+    /// The file's path, as given on the command line.
     submission: String,
     seconds: f64,
     /// Absent if there is no grade.
     report: Option<Report>,
-    /// Why there is no grade, which is never the submission's fault; empty if there is.
+    /// Why there is no grade, which is never the submission's fault; empty if there is one.
     trouble: String,
-    /// The last lines that it printed, on both streams; empty if it was silent.
+    /// The last lines of its standard output and standard error; empty if it printed nothing.
     #[serde(default)]
     output: String,
 }
@@ -63,15 +63,15 @@ pub fn run(args: &Grade) -> Result<u8, Error> {
         Some(seed) => seed,
         None => random_seed().map_err(|error| Error::Failed(error.to_string()))?,
     };
-    // A mistake in the lab or a missing submission is told before anything runs.
+    // Report an invalid lab or a missing submission before running anything.
     lab_format::load(&dir, seed)?;
     let submissions = read(&args.submissions, args.shard)?;
     if let Some(results) = &args.results {
-        fs::create_dir_all(results).map_err(io("make", results))?;
+        fs::create_dir_all(results).map_err(io("create", results))?;
     }
     let graded = grade_all(&dir, seed, &submissions, args)?;
     print(&graded, args.format)?;
-    // The worst of all: trouble of the grader's outweighs what is not solved.
+    // Exit with the worst status: "could not check" outranks "not solved".
     Ok(graded
         .iter()
         .map(Graded::status)
@@ -87,7 +87,7 @@ fn io<'a>(what: &'static str, path: &'a Path) -> impl FnOnce(std::io::Error) -> 
     }
 }
 
-/// The submissions of this part, with their scripts.
+/// Reads the submissions in this shard, returning each one's name and script.
 fn read(paths: &[PathBuf], shard: Option<Shard>) -> Result<Vec<(String, Vec<u8>)>, Error> {
     let Shard { index, count } = shard.unwrap_or(Shard { index: 1, count: 1 });
     paths
@@ -96,8 +96,11 @@ fn read(paths: &[PathBuf], shard: Option<Shard>) -> Result<Vec<(String, Vec<u8>)
         .step_by(count)
         .map(|path| {
             let script = fs::read(path).map_err(|error| {
-                // Nothing of ours failed: the file that was named can't be read.
-                Error::Usage(format!("the submission {}: {error}", path.display()))
+                // An unreadable submission is a usage error, not an internal one.
+                Error::Usage(format!(
+                    "could not read the submission {}: {error}",
+                    path.display()
+                ))
             })?;
             Ok((path.display().to_string(), script))
         })
@@ -145,7 +148,7 @@ fn grade_all(
     Ok(graded.into_iter().map(|(_, one)| one).collect())
 }
 
-/// Grades a submission, unless a result of it is kept already.
+/// Grades a submission, or reuses its saved result.
 fn one(dir: &Path, seed: u64, name: &str, script: &[u8], args: &Grade) -> Result<Graded, Error> {
     let kept = args
         .results
@@ -155,11 +158,11 @@ fn one(dir: &Path, seed: u64, name: &str, script: &[u8], args: &Grade) -> Result
         let text = fs::read(path).map_err(io("read", path))?;
         let graded: Graded = serde_json::from_slice(&text).map_err(|error| {
             Error::Failed(format!(
-                "{} is no result of a submission ({error}); remove it to have it graded again",
+                "{} is not a valid result file ({error}); delete it to grade the submission again",
                 path.display()
             ))
         })?;
-        eprintln!("{name}: taken from {}", path.display());
+        eprintln!("{name}: reusing {}", path.display());
         return Ok(graded);
     }
     let limits = Limits {
@@ -184,11 +187,11 @@ fn one(dir: &Path, seed: u64, name: &str, script: &[u8], args: &Grade) -> Result
             output: String::new(),
         },
     };
-    // Alone it is told at once by the grade itself.
+    // For a single submission, the text report follows at once and would repeat this line.
     if args.submissions.len() > 1 || args.format != GradeFormat::Text {
         eprintln!("{name}: {}", summary(&graded));
     }
-    // Without a grade it is worth another try.
+    // Don't save an inconclusive result, so that the next run tries again.
     if let Some(path) = kept.filter(|_| graded.status() != status::COULD_NOT_LOOK) {
         let text = json(&graded)?;
         keep::replace(&path, text.as_bytes()).map_err(io("write", &path))?;
@@ -196,11 +199,11 @@ fn one(dir: &Path, seed: u64, name: &str, script: &[u8], args: &Grade) -> Result
     Ok(graded)
 }
 
-/// So many lines of what a submission printed are kept, and so many characters of each.
+/// How many lines of a submission's output to keep, and how many characters of each.
 const LAST_LINES: usize = 20;
 const LONGEST_LINE: usize = 300;
 
-/// The end of what a submission printed, so that none of it acts where it is shown.
+/// The end of a submission's output, with control characters escaped.
 fn last_lines(transcript: &str) -> String {
     let own = |line: &&str| !line.starts_with("Ready after ");
     let lines: Vec<&str> = transcript.trim_end().lines().filter(own).collect();
@@ -210,8 +213,8 @@ fn last_lines(transcript: &str) -> String {
     lines.join("\n").trim().to_owned()
 }
 
-/// A submission's name as a file's, and no other submission's: who names a file must not
-/// get the grade of another one.
+/// Percent-encodes a submission's path as a file name. Different paths never collide, so nobody can
+/// get another student's grade by choosing a name.
 fn file_name(name: &str) -> String {
     name.bytes()
         .map(|byte| match byte {
@@ -234,7 +237,7 @@ fn summary(graded: &Graded) -> String {
             );
             let lost = report.lost();
             if !lost.is_empty() {
-                text += &format!(", not {}", lost.join(", "));
+                text += &format!(", unsolved: {}", lost.join(", "));
             }
             if !report.remark.is_empty() {
                 text += &format!(" ({})", report.remark);
@@ -265,7 +268,7 @@ fn for_people(graded: &Graded) -> String {
         .as_ref()
         .map(|report| render::report(report, None, Page::for_stdout().whole()))
         .unwrap_or_default();
-    // Whoever solved it has no question.
+    // The output matters only if the lab wasn't solved.
     let output = match graded.status() {
         status::DONE => String::new(),
         _ => said(graded, "\n  | "),
@@ -277,26 +280,26 @@ fn for_people(graded: &Graded) -> String {
     )
 }
 
-/// The end of what a submission printed, each line behind `before`; nothing if it was silent.
+/// The end of a submission's output, each line preceded by `before`; empty if there was none.
 fn said(graded: &Graded, before: &str) -> String {
     match graded.output.is_empty() {
         true => String::new(),
         false => format!(
-            "What it printed last:{before}{}\n",
+            "Last lines of output:{before}{}\n",
             graded.output.replace('\n', before)
         ),
     }
 }
 
-/// A suite a submission, a case a task, whose class is the submission: some readers know of
-/// no suites. What could not be looked at is an error, which is not a failure (the format of
-/// Ant's and Maven's reports).
+/// Renders JUnit XML (the format of Ant and Maven): one suite per submission, one case per task.
+/// The submission is also the class name, because some tools ignore suites. A task that could not
+/// be checked is an error, not a failure.
 fn junit(graded: &[Graded]) -> Result<String, Error> {
     let mut report = quick_junit::Report::new("kubedrill");
     for one in graded {
         let mut suite = TestSuite::new(&*one.submission);
         let tasks = one.report.iter().flat_map(|report| &report.tasks);
-        // All tasks are done in one run. Readers add up the cases' times.
+        // Split the run's time evenly, because tools add up the times of the cases.
         let cases = u32::try_from(tasks.clone().count()).unwrap_or(1).max(1);
         let took = Duration::try_from_secs_f64(one.seconds).unwrap_or_default();
         let mut add = |name: &str, judged: TestCaseStatus| {
@@ -335,7 +338,7 @@ fn junit(graded: &[Graded]) -> Result<String, Error> {
         .map_err(|error| Error::Failed(error.to_string()))
 }
 
-/// One annotation a lost task, at the submission's first line.
+/// One annotation per unsolved task, on the submission's first line.
 fn annotations(graded: &Graded) -> String {
     let file = workflow_property(&graded.submission);
     let line = |level: &str, title: &str, text: &str| {
@@ -362,14 +365,14 @@ fn annotations(graded: &Graded) -> String {
     .collect()
 }
 
-/// Text of a workflow command: a line each, `%` for its own escapes.
+/// Escapes the message of a GitHub Actions workflow command.
 pub fn workflow_data(text: &str) -> String {
     text.replace('%', "%25")
         .replace('\r', "%0D")
         .replace('\n', "%0A")
 }
 
-/// A property of a workflow command, in which more characters mean something.
+/// Escapes a property of a workflow command, where `:` and `,` are special too.
 pub fn workflow_property(text: &str) -> String {
     workflow_data(text).replace(':', "%3A").replace(',', "%2C")
 }
@@ -445,10 +448,12 @@ mod tests {
         );
         assert_eq!(
             annotations(&graded()),
-            "::error file=a/b%2C c.sh,line=1,title=lab%3A bad::a check: found no, expected yes (here)\n\
-             ::warning file=a/b%2C c.sh,line=1,title=lab%3A dark::a check: could not look at there: night\n"
+            "::error file=a/b%2C c.sh,line=1,title=lab%3A bad::a check: found no, expected yes \
+             (here)\n\
+             ::warning file=a/b%2C c.sh,line=1,title=lab%3A dark::a check: could not check \
+             there: night\n"
         );
-        assert_eq!(summary(&graded()), "1 of 6 points, not bad, dark");
+        assert_eq!(summary(&graded()), "1 of 6 points, unsolved: bad, dark");
         assert_eq!(graded().status(), status::COULD_NOT_LOOK);
         assert_eq!(file_name("a/b, c.sh"), "a%2Fb%2C%20c.sh");
         assert_ne!(file_name("a/b.sh"), file_name("a_b.sh"));

@@ -1,4 +1,4 @@
-//! `verify`: proves that a lab grades what it says it grades.
+//! `verify`: tests that a lab grades correctly.
 
 use std::{
     cmp::Reverse,
@@ -24,38 +24,38 @@ use crate::{
     looks, render, script, tools,
 };
 
-/// One thing that must be true of a lab.
+/// A test case: a script and the grade it must get.
 #[derive(Debug, Clone)]
 struct Scenario {
     name: String,
     script: String,
     promise: Promise,
-    /// What the report must say; empty means anything.
+    /// Text that the report must contain; empty matches any report.
     says: String,
-    /// Values that are given instead of drawn.
+    /// Variables with fixed instead of random values.
     given: BTreeMap<String, String>,
 }
 
-/// What a lab promises of a scenario.
+/// The expected result of a scenario.
 #[derive(Debug, Clone)]
 enum Promise {
     /// These tasks are lost, all others are solved.
     Loses(Vec<String>),
-    /// It is not the full score.
+    /// At least one task is unsolved.
     LosesSomething,
 }
 
-/// A command that no solution needs, says its script.
+/// A command that `--incomplete` doesn't leave out, and why.
 struct Optional {
     lab: String,
     scenario: String,
     why: String,
 }
 
-/// How long a run may take before its verdict is that it never ends.
+/// The time limit of a run, in seconds.
 const TIME_LIMIT: u64 = 600;
 
-/// The same for a solution that lacks a command, which may wait for what never comes.
+/// A shorter limit for incomplete solutions, which may wait forever.
 const INCOMPLETE_TIME_LIMIT: u64 = 180;
 
 #[derive(Debug, Clone, Serialize)]
@@ -66,11 +66,11 @@ pub(super) struct Proof {
     pub repeat: u32,
     pub seed: u64,
     pub holds: bool,
-    /// Why it does not hold; empty if it does.
+    /// Why the case failed; empty if it passed.
     pub why: String,
     pub score: String,
     pub seconds: f64,
-    /// The verdict of every check, the tasks apart, for comparing repeats: `pf/p`.
+    /// One letter per check, with `/` between tasks (`pf/p`), for comparing repeats.
     pub verdicts: String,
     #[serde(skip)]
     pub transcript: String,
@@ -97,7 +97,7 @@ pub fn run(args: &Verify) -> Result<u8, Error> {
         }
         for dir in find::labs(wanted)? {
             for repeat in 1..=args.repeat.max(1) {
-                // Other values with every repeat: the verdicts must not depend on them.
+                // Each repeat gets different values, which must not affect the verdicts.
                 let lab = lab_format::load(&dir, seed.wrapping_add(u64::from(repeat - 1)))?;
                 for scenario in scenarios(&lab) {
                     work.push_back((lab.clone(), scenario, repeat));
@@ -117,16 +117,16 @@ pub fn run(args: &Verify) -> Result<u8, Error> {
     }
     let missing = tools::missed_by(work.iter().map(|(_, scenario, _)| scenario.script.as_str()));
     if !missing.programs.is_empty() {
-        let what = "a script of these labs".to_owned();
+        let what = "a script in these labs".to_owned();
         return Err(Error::NoTools { what, missing });
     }
-    // What takes long begins first, so that nobody waits for a long run at the end.
+    // Start the slowest labs first, so that they don't hold up the end.
     work.make_contiguous()
         .sort_by_key(|(lab, ..)| Reverse((lab.cluster.node_names().len(), lab.minutes)));
     let needs = work.iter().map(|(lab, ..)| Needs::of(lab.cluster));
     let jobs = home.side_by_side(needs, args.jobs)?;
     eprintln!(
-        "{} runs, seed {seed}, {jobs} side by side",
+        "{} cases, seed {seed}, {jobs} in parallel",
         work.len() + 2 * exams.len()
     );
     let mut proofs = run_all(work, jobs, args);
@@ -145,12 +145,7 @@ pub fn run(args: &Verify) -> Result<u8, Error> {
         println!("{text}");
     } else {
         let failed = proofs.iter().filter(|proof| !proof.holds).count();
-        let holding = match proofs.len() - failed {
-            1 => "1 proof holds".to_owned(),
-            more => format!("{more} proofs hold"),
-        };
-        let verb = if failed == 1 { "does" } else { "do" };
-        println!("{holding}, {failed} {verb} not");
+        println!("{} passed, {failed} failed", proofs.len() - failed);
         tell_incomplete(&proofs, &optional);
     }
     Ok(if holds {
@@ -160,8 +155,8 @@ pub fn run(args: &Verify) -> Result<u8, Error> {
     })
 }
 
-/// Each solution without one of its commands, for each command; those that are optional
-/// are put aside.
+/// One scenario per command of each solution, with that command left out. Optional commands are
+/// added to `aside` instead.
 fn incomplete(lab: &Lab, aside: &mut Vec<Optional>) -> Vec<Scenario> {
     let mut scenarios = Vec::new();
     for solution in &lab.solutions {
@@ -178,7 +173,7 @@ fn incomplete(lab: &Lab, aside: &mut Vec<Optional>) -> Vec<Scenario> {
             .collect();
         for (left_out, (command, optional)) in commands.iter().enumerate() {
             let shown = first_line(command);
-            // Repeats are told by their names, so no two commands share one.
+            // Repeats are matched by name, so names must be unique.
             let alike = commands[..left_out]
                 .iter()
                 .filter(|(earlier, _)| first_line(earlier) == shown)
@@ -215,7 +210,7 @@ fn incomplete(lab: &Lab, aside: &mut Vec<Optional>) -> Vec<Scenario> {
     scenarios
 }
 
-/// A command's first line, with those that it is continued by.
+/// A command's first line, joined with its backslash continuations.
 fn first_line(command: &str) -> String {
     let mut shown = String::new();
     for line in command.lines() {
@@ -231,13 +226,13 @@ fn first_line(command: &str) -> String {
     shown
 }
 
-/// The scenario in which nobody does anything.
+/// The name of the scenario with an empty script.
 const UNTOUCHED: &str = "untouched";
 
-/// Between a solution's name and the command that it is left without.
+/// Separates the solution from the omitted command in a scenario's name.
 const LEFT_OUT: &str = " without: ";
 
-/// How many incomplete solutions lose points, and what the checks do not ask for.
+/// Prints how many incomplete solutions lost points, and lists the optional commands.
 fn tell_incomplete(proofs: &[Proof], optional: &[Optional]) {
     let tried: Vec<&Proof> = proofs
         .iter()
@@ -252,7 +247,7 @@ fn tell_incomplete(proofs: &[Proof], optional: &[Optional]) {
         _ => ":",
     };
     println!(
-        "{noticed} of {} incomplete solutions lose points; {} more lack what is optional{list}",
+        "{noticed} of {} incomplete solutions lose points; {} skipped as optional{list}",
         tried.len(),
         optional.len()
     );
@@ -287,7 +282,7 @@ fn scenarios(lab: &Lab) -> Vec<Scenario> {
     scenarios
 }
 
-/// A script's name, what it does otherwise, and the values that it is for.
+/// A scenario's name: the script, its changes, and its fixed variables.
 fn named(script: &Script) -> String {
     let mut name = script.file.clone();
     if script.changed {
@@ -327,7 +322,7 @@ fn run_all(work: VecDeque<(Lab, Scenario, u32)>, jobs: usize, args: &Verify) -> 
 }
 
 fn show(proof: &Proof, format: Format) {
-    let verdict = if proof.holds { "holds" } else { "FAILS" };
+    let verdict = if proof.holds { "ok  " } else { "FAIL" };
     let line = format!(
         "{verdict}  {}  {} ({} points, {:.1} s)",
         proof.lab, proof.scenario, proof.score, proof.seconds
@@ -338,15 +333,15 @@ fn show(proof: &Proof, format: Format) {
         println!("{line}");
     }
     if !proof.holds {
-        eprintln!("       seed {}: {}", proof.seed, proof.why);
+        eprintln!("      seed {}: {}", proof.seed, proof.why);
         for line in proof.transcript.trim().lines() {
-            eprintln!("       | {line}");
+            eprintln!("      | {line}");
         }
     }
 }
 
 impl Proof {
-    /// One that nothing was run for yet, and so does not hold.
+    /// A result that counts as failed until its case has run.
     pub(super) fn open(lab: &str, scenario: &str, repeat: u32, seed: u64) -> Self {
         Self {
             lab: lab.to_owned(),
@@ -395,35 +390,31 @@ pub(super) fn seconds(took: Duration) -> f64 {
     (took.as_secs_f64() * 1000.0).round() / 1000.0
 }
 
-/// Why the report is not what the scenario promises; empty if it is.
+/// How the report differs from the expected result; empty if it matches.
 fn objection(scenario: &Scenario, report: &Report) -> String {
     let loses = match &scenario.promise {
         Promise::Loses(_) if !report.remark.is_empty() => return report.remark.clone(),
         Promise::Loses(tasks) => tasks,
         Promise::LosesSomething if report.solved() => {
-            return "no check notices that the command is left out".into();
+            return "no check fails when this command is left out".into();
         }
         Promise::LosesSomething => return String::new(),
     };
     for task in &report.tasks {
         let must_lose = loses.contains(&task.id);
         if task.unknown() {
-            return format!("`{}` could not be looked at: {}", task.id, words(report));
+            return format!("`{}` could not be checked: {}", task.id, words(report));
         }
         if must_lose && !task.failed() {
-            return format!("`{}` must be lost, but is solved", task.id);
+            return format!("`{}` should fail, but passed", task.id);
         }
         if !must_lose && !task.solved() {
-            return format!(
-                "`{}` must be solved, but is lost: {}",
-                task.id,
-                words(report)
-            );
+            return format!("`{}` should pass, but failed: {}", task.id, words(report));
         }
     }
     if !scenario.says.is_empty() && !words(report).contains(&scenario.says) {
         return format!(
-            "the report does not say {:?}; it says: {}",
+            "the report does not contain {:?}; it says: {}",
             scenario.says,
             words(report)
         );
@@ -431,13 +422,13 @@ fn objection(scenario: &Scenario, report: &Report) -> String {
     String::new()
 }
 
-/// What the checks that did not pass say.
+/// The findings of all checks that didn't pass.
 fn words(report: &Report) -> String {
     let findings: Vec<String> = report.tasks.iter().flat_map(render::findings).collect();
     findings.join("; ")
 }
 
-/// One letter a check, passed, failed or unknown, and a stroke between tasks.
+/// One letter per check (passed, failed or unknown), with `/` between tasks.
 pub(super) fn verdicts(report: &Report) -> String {
     let letter = |check: &CheckReport| match check.outcome {
         Outcome::Passed { .. } => 'p',
@@ -452,7 +443,7 @@ pub(super) fn verdicts(report: &Report) -> String {
     tasks.join("/")
 }
 
-/// One letter a task: failed if a check is, else unknown if one is.
+/// One letter per task: `f` if any check failed, else `u` if any is unknown, else `p`.
 fn by_task(verdicts: &str) -> String {
     let letter = |checks: &str| {
         *['f', 'u']
@@ -463,8 +454,8 @@ fn by_task(verdicts: &str) -> String {
     verdicts.split('/').map(letter).collect()
 }
 
-/// Repeats of one scenario must agree in every check. An untouched lab must in every task:
-/// which of a task's checks fail depends on the fault that was drawn.
+/// Fails repeats of a scenario that differ in any check. Untouched labs are compared by task
+/// instead, because the random fault decides which checks fail.
 fn compare_repeats(proofs: &mut [Proof]) {
     let verdicts = |proof: &Proof| match proof.scenario.as_str() {
         UNTOUCHED => by_task(&proof.verdicts),
@@ -482,7 +473,7 @@ fn compare_repeats(proofs: &mut [Proof]) {
         {
             proof.holds = false;
             proof.why = format!("verdicts differ between repeats: {first}, {own}");
-            eprintln!("FAILS  {}  {}: {}", proof.lab, proof.scenario, proof.why);
+            eprintln!("FAIL  {}  {}: {}", proof.lab, proof.scenario, proof.why);
         }
     }
 }

@@ -1,5 +1,4 @@
-//! `verify` of an exam pack: untouched it comes to nothing, with a solution of each lab to
-//! all there is.
+//! `verify` for exam packs: an untouched exam must score 0, and a solved one 100 %.
 
 use std::{ffi::OsString, path::Path};
 
@@ -18,10 +17,10 @@ pub(super) struct Exam {
     labs: Vec<Lab>,
 }
 
-/// Reads a pack with all its labs.
+/// Loads a pack and all its labs.
 ///
 /// # Errors
-/// Something of it can't be used.
+/// One of them is unreadable or invalid.
 pub(super) fn exam(file: &Path, seed: u64) -> Result<Exam, Error> {
     let pack = lab_format::load_pack(file)?;
     let mut labs = Vec::new();
@@ -31,13 +30,13 @@ pub(super) fn exam(file: &Path, seed: u64) -> Result<Exam, Error> {
     Ok(Exam { pack, labs })
 }
 
-/// Sits the exam twice.
+/// Takes the exam twice: untouched and solved.
 pub(super) fn prove(exam: &Exam, seed: u64, engine: &Engine) -> [Proof; 2] {
     let untouched = "next\n".repeat(exam.labs.len());
     let mut solved = String::new();
     let mut values = Vec::new();
     for lab in &exam.labs {
-        // One that is for any values, if there is one.
+        // Prefer a solution that works for any values.
         let any = lab.solutions.iter().find(|one| one.given.is_empty());
         if let Some(solution) = any.or(lab.solutions.first()) {
             solved += &solution.text;
@@ -89,15 +88,15 @@ fn one(
 fn objection(paper: &Paper, percent: u32) -> String {
     for item in &paper.items {
         match &item.report {
-            None => return format!("the lab `{}` was not begun", item.lab),
+            None => return format!("the lab `{}` was not started", item.lab),
             Some(report) if report.unknown() => {
-                return format!("something of `{}` could not be looked at", item.lab);
+                return format!("part of `{}` could not be checked", item.lab);
             }
             Some(_) => {}
         }
         if item.earned_hundredths != item.weight * percent {
             return format!(
-                "`{}` comes to {} of its {} %, and not to {percent} in a hundred of them",
+                "`{}` earned {} of {} %, but should earn {percent} % of its weight",
                 item.lab,
                 points(item.earned_hundredths),
                 item.weight
