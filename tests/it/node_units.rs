@@ -451,10 +451,7 @@ fn the_journal_is_searched_and_followed() {
             ("journalctl -p err -o cat", "Something went wrong\n"),
             ("journalctl -g 'WENT' -o cat", "-- No entries --"),
             ("journalctl -g 'something' -o cat", "Something went wrong\n"),
-            (
-                "journalctl -g 'a|b'; echo $?",
-                "searched for plain text only",
-            ),
+            ("journalctl -g 'a|b'; echo $?", "supports plain text only"),
             (
                 "journalctl -u one -o short-iso -n 1",
                 "+0000 etcd1 systemd[1]: Finished",

@@ -76,7 +76,7 @@ fn ssh_brings_all_of_the_output_however_late_the_input_ends() {
 fn the_archive_tells_what_it_has() {
     let dir = tempfile::tempdir().expect("a directory");
     let fabric = fabric(&dir.path().join("session"));
-    let note = "N: A node has no network: the lab's archive holds the package etcd-client alone.\n";
+    let note = "N: Nodes have no internet access. The only available package is etcd-client.\n";
     let not_found = format!("E: Unable to locate package nano-of-mine\n{note}100\n");
     let none_of_it = format!("Full Text Search... Done\n{note}0\n");
     for (typed, expected) in [
@@ -102,7 +102,7 @@ fn the_archive_tells_what_it_has() {
         ),
         ("apt install -y nano-of-mine; echo $?", &not_found),
         (
-            "apt-get install nano-of-mine 2>/dev/null | grep -c alone",
+            "apt-get install nano-of-mine 2>/dev/null | grep -c internet",
             "0\n",
         ),
         ("apt list --installed", "Listing... Done\n"),

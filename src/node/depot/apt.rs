@@ -1,6 +1,6 @@
-//! `apt` and `apt-get` of a node. The lab's archive holds one package, `etcd-client`; what the
-//! host has installed counts as installed. State is kept as dpkg keeps it, so that `dpkg -l`,
-//! `-s` and `-L` of the host tell of it.
+//! `apt` and `apt-get` on a node. The lab's repository has one package, `etcd-client`; programs
+//! from the host count as installed. State is stored in dpkg's format, so that the host's `dpkg
+//! -l`, `-s` and `-L` work.
 
 mod query;
 
@@ -13,16 +13,16 @@ use std::{
 use crate::{program, release::machine};
 
 const PACKAGE: &str = "etcd-client";
-/// As Debian 13 numbers it; the programs are the lab's etcd 3.5.16.
+/// Debian 13's version number. The programs are the lab's etcd 3.5.16.
 const VERSION: &str = "3.5.16-4";
 const PROGRAMS: [&str; 2] = ["etcdctl", "etcdutl"];
 const STATUS: &str = "var/lib/dpkg/status";
 const LIST: &str = "var/lib/dpkg/info/etcd-client.list";
 
-/// apt's status for whatever went wrong.
+/// apt's exit status for any error.
 const FAILED: u8 = 100;
 
-/// What was typed.
+/// The parsed command line.
 #[derive(Debug, Default)]
 struct Asked {
     verb: Option<String>,
@@ -70,7 +70,7 @@ pub fn run(words: &[String], root: &Path) -> u8 {
     }
 }
 
-/// Reads the command line; `Err`: all is said, with this status.
+/// Parses the command line. `Err` is the status to exit with; its message is already printed.
 fn parse(words: &[String], usage: &str) -> Result<Asked, u8> {
     let mut asked = Asked::default();
     let mut rest = words.iter().skip(1);
@@ -85,7 +85,7 @@ fn parse(words: &[String], usage: &str) -> Result<Asked, u8> {
                 return Err(0);
             }
             "-v" | "--version" => {
-                println!("apt of a kubedrill node ({})", machine());
+                println!("apt for kubedrill nodes ({})", machine());
                 return Err(0);
             }
             option if WITHOUT_EFFECT.contains(&option) || option.starts_with("-o") => {}
@@ -100,8 +100,7 @@ fn parse(words: &[String], usage: &str) -> Result<Asked, u8> {
     Ok(asked)
 }
 
-/// Options that change nothing where there is one package without dependencies, and no
-/// question is asked.
+/// Options that make no difference with a single package, no dependencies and no prompts.
 const WITHOUT_EFFECT: [&str; 20] = [
     "-y",
     "--yes",
@@ -126,31 +125,30 @@ const WITHOUT_EFFECT: [&str; 20] = [
 ];
 
 const USAGE: &str = "Usage: apt [options] command\n\n\
-The archive of this lab holds the package etcd-client; a node has no way out to another.\n\n\
-Most used commands:\n  \
-list, show, search - tell of the package\n  \
-install - install packages\n  \
-remove, purge - remove packages\n  \
-update - update list of available packages";
+     Nodes have no internet access. The only available package is etcd-client.\n\n\
+     Most used commands:\n  \
+     list, show, search - show package information\n  \
+     install - install packages\n  \
+     remove, purge - remove packages\n  \
+     update - update list of available packages";
 
 const CACHE_USAGE: &str = "Usage: apt-cache [options] command\n\n\
-The archive of this lab holds the package etcd-client; a node has no way out to another.\n\n\
-Most used commands:\n  \
-search - Search the package list for a pattern\n  \
-show - Show a readable record for the package\n  \
-policy - Show policy settings\n  \
-madison - Show the versions that there are";
+     Nodes have no internet access. The only available package is etcd-client.\n\n\
+     Most used commands:\n  \
+     search - Search the package list for a pattern\n  \
+     show - Show a readable record for the package\n  \
+     policy - Show policy settings\n  \
+     madison - Show the available versions";
 
-/// What `apt` and what `apt-cache` can be asked.
+/// The query commands of `apt` and `apt-cache`, respectively.
 const QUESTIONS: [&[&str]; 2] = [
     &["list", "show", "search", "policy"],
     &["show", "search", "policy", "madison"],
 ];
 
-/// Said after apt's own words, because nothing in them tells a wrong name from a node that
-/// can't reach any other archive.
+/// Adds a note to apt's own message, which alone would suggest that the name is misspelt.
 fn nothing_else() {
-    eprintln!("N: A node has no network: the lab's archive holds the package {PACKAGE} alone.");
+    eprintln!("N: Nodes have no internet access. The only available package is {PACKAGE}.");
 }
 
 fn begin() {
@@ -165,12 +163,12 @@ fn update() -> u8 {
     0
 }
 
-/// The version of the package that is installed.
+/// Whether the package is installed.
 fn installed(root: &Path) -> bool {
     root.join(LIST).exists()
 }
 
-/// Whether the host brings what a package of that name would.
+/// Whether the host provides a program with this package's name.
 fn of_the_host(name: &str, root: &Path) -> bool {
     let plain = !name.is_empty() && !name.contains('/');
     plain
@@ -231,7 +229,7 @@ fn install(names: &[String], root: &Path) -> u8 {
     }
 }
 
-/// Whoever may not write dpkg's state is told so first, as by apt.
+/// apt's lock error, if the user can't write to dpkg's database.
 fn locked(root: &Path) -> Option<String> {
     let dir = root.join("var/lib/dpkg");
     let lock = dir.join("lock-frontend");
@@ -253,7 +251,7 @@ fn unpack(root: &Path) -> Result<(), Failure> {
     let mut list = String::from("/.\n/usr\n/usr/bin\n");
     for name in PROGRAMS {
         let path = root.join("usr/bin").join(name);
-        // A program of the host that is in the way: the node's own layer hides it.
+        // If the host has this program, removing it only hides it in the node's overlay.
         match fs::remove_file(&path) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => {
                 return Err((path, error));

@@ -1,5 +1,4 @@
-//! A release archive of etcd: the same layout as the published one, with the lab's programs
-//! in the place of theirs.
+//! Builds etcd release archives, with the official layout but the lab's own programs.
 
 use std::io::Write as _;
 
@@ -9,17 +8,17 @@ use tar::{EntryType, Header};
 
 use crate::program;
 
-/// Every archive is of this moment (2024-09-10, when v3.5.16 was published), so that its
-/// checksum is the same whenever it is made.
+/// A fixed modification time (2024-09-10, the release of v3.5.16) keeps checksums reproducible.
 const MODIFIED: u64 = 1_725_926_400;
 
-/// `etcd-v3.5.16-linux-amd64.tar.gz`: a folder of that name with the programs. They are links
-/// to what the lab runs, which every node has; a copy would be many megabytes each.
+/// Builds an archive such as `etcd-v3.5.16-linux-amd64.tar.gz`. Its programs are symlinks to the
+/// binaries that every node has, because copies would take many megabytes each.
 pub fn release(name: &str, programs: &[&str]) -> Vec<u8> {
     let mut tar = tar::Builder::new(Vec::new());
     let readme = format!(
-        "# {name}\n\nThis archive was made by the lab, which has no way out to the network. {} \
-         are links to the lab's own programs; `etcd --version` tells which they are.\n",
+        "# {name}\n\n\
+         The lab generated this archive, because it has no internet access. {} are links to the \
+         lab's own programs; `etcd --version` shows their version.\n",
         programs.join(", ")
     );
     let mut written = add(
@@ -49,14 +48,14 @@ pub fn release(name: &str, programs: &[&str]) -> Vec<u8> {
         })
         .and_then(|()| tar.into_inner())
         .and_then(|tar| {
-            // Neither a name nor a time in the header: the bytes depend on the contents alone.
+            // No name or timestamp in the gzip header, so that the output is reproducible.
             let mut gzip = GzBuilder::new()
                 .mtime(0)
                 .write(Vec::new(), Compression::default());
             gzip.write_all(&tar)?;
             gzip.finish()
         });
-    // Memory takes everything, and names and links are short enough for the format.
+    // This can't fail: it writes to memory, and all names fit the format.
     packed.unwrap_or_default()
 }
 
@@ -66,8 +65,7 @@ fn header(kind: EntryType, mode: u32, size: u64) -> Header {
     header.set_mode(mode);
     header.set_size(size);
     header.set_mtime(MODIFIED);
-    // Root: as root, tar gives files to the owner that the archive names, and a lab may
-    // have no other user.
+    // When run as root, tar restores the owner, and a lab may have no user other than root.
     header.set_uid(0);
     header.set_gid(0);
     header

@@ -1,5 +1,5 @@
-//! `curl` of a node. Addresses of the depot are answered here; for any other, etcd's and the
-//! API server's above all, the host's own curl runs.
+//! `curl` on a node. Serves the depot's URLs itself, and runs the host's curl for all others, such
+//! as those of etcd and the API server.
 
 use std::{
     fs,
@@ -23,7 +23,7 @@ struct Options {
     fail: bool,
     silent: bool,
     show_error: bool,
-    /// `-O`: each under its own name.
+    /// `-O`: save each file under its remote name.
     remote_name: bool,
     output: Option<String>,
     output_dir: Option<String>,
@@ -130,10 +130,10 @@ fn fetch(url: &str, options: &Options) -> u8 {
     };
     let (bytes, note) = match look_up(url, machine()) {
         Answer::Found(asset) if asset.redirected && !options.follow => {
-            // As GitHub answers: 302 and an empty body, which curl takes for what was asked.
+            // GitHub responds with 302 and an empty body, which curl saves as the result.
             (
                 Vec::new(),
-                "the address answers with a redirect, which curl follows with -L only".to_owned(),
+                "this URL redirects; use -L to follow it".to_owned(),
             )
         }
         Answer::Found(asset) => (asset.bytes, asset.note),
@@ -148,7 +148,7 @@ fn fetch(url: &str, options: &Options) -> u8 {
         }
         Answer::Foreign => {
             complain(&format!(
-                "(6) Could not resolve host in {url}: the lab has no way out"
+                "(6) Could not resolve host in {url}: the lab has no internet access"
             ));
             return 6;
         }

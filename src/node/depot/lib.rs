@@ -1,9 +1,10 @@
-//! Room: depot. What a node gets from outside although it has no way out: the package
-//! `etcd-client` and the release archives of etcd. The applets `apt`, `apt-get`, `apt-cache`,
-//! `wget` and `curl` hand them out on the spot; the programs in them are those of the lab. Whatever
-//! else is asked for is refused as the real tools would refuse it.
+//! What a node can download without internet access: the package `etcd-client` and etcd's release
+//! archives.
 //!
-//! Never here: network, namespaces, the words of lab and grade.
+//! The applets `apt`, `apt-get`, `apt-cache`, `wget` and `curl` generate them on demand from the
+//! lab's own programs. Anything else fails as it would with the real tools.
+//!
+//! This crate opens no sockets, and knows nothing about namespaces, labs or grading.
 #![forbid(unsafe_code)]
 
 mod apt;
@@ -19,26 +20,25 @@ use std::{
     process::{Command, ExitCode},
 };
 
-/// Where a node has this program; what was put in its place by the host lies in `bin` beside
-/// it.
+/// The directory of this program on a node. Replacement binaries (`--etcd`…) are in its `bin`.
 const LIBRARY: &str = "/usr/local/lib/kubedrill";
 
-/// The applets `apt`, `apt-get` and `apt-cache` of a node.
+/// The applets `apt`, `apt-get` and `apt-cache`.
 pub fn run_apt(args: Vec<OsString>) -> ExitCode {
     in_a_node(args, |words| apt::run(&words, Path::new("/")))
 }
 
-/// The applet `wget` of a node.
+/// The applet `wget`.
 pub fn run_wget(args: Vec<OsString>) -> ExitCode {
     in_a_node(args, |words| wget::run(&words))
 }
 
-/// The applet `curl` of a node.
+/// The applet `curl`.
 pub fn run_curl(args: Vec<OsString>) -> ExitCode {
     in_a_node(args, |words| curl::run(&words))
 }
 
-/// On a host these words would change the host.
+/// Runs an applet only on a node, because anywhere else it would modify the host.
 fn in_a_node(args: Vec<OsString>, run: impl FnOnce(Vec<String>) -> u8) -> ExitCode {
     let words: Vec<String> = args
         .into_iter()
@@ -46,14 +46,14 @@ fn in_a_node(args: Vec<OsString>, run: impl FnOnce(Vec<String>) -> u8) -> ExitCo
         .collect();
     let is_node = std::env::current_exe().is_ok_and(|exe| exe.starts_with(LIBRARY));
     if !is_node {
-        let word = words.first().map_or("this word", String::as_str);
-        eprintln!("kubedrill: {word} is for the nodes of a lab; start one and use it there");
+        let word = words.first().map_or("this command", String::as_str);
+        eprintln!("kubedrill: {word} works only on a node; start a lab and run it there");
         return ExitCode::from(2);
     }
     ExitCode::from(run(words))
 }
 
-/// What stands for a program of the lab: a foreign one if the lab runs on that, else this.
+/// The binary behind `name`: its replacement if the lab has one, otherwise kubedrill.
 fn program(name: &str) -> PathBuf {
     let foreign = Path::new(LIBRARY).join("bin").join(name);
     if foreign.exists() {
@@ -63,7 +63,7 @@ fn program(name: &str) -> PathBuf {
     }
 }
 
-/// Becomes the host's own tool of that name. Returns only if there is none.
+/// Executes the host's tool of that name. Returns an exit status only if that fails.
 fn become_the_hosts(name: &str, words: &[String]) -> u8 {
     for dir in ["/usr/bin", "/bin"] {
         let path = Path::new(dir).join(name);
@@ -76,7 +76,8 @@ fn become_the_hosts(name: &str, words: &[String]) -> u8 {
         }
     }
     eprintln!(
-        "{name}: this host has no {name}; without it a node can only download releases of etcd"
+        "{name}: {name} is not installed on the host; without it, nodes can only download etcd \
+         releases"
     );
     127
 }

@@ -1,9 +1,8 @@
-//! Which addresses the depot answers, and with what.
+//! The URLs that the depot serves.
 
 use crate::archive;
 
-/// The newest patch of each minor release that is handed out, and the programs in it.
-/// `etcdutl` came with 3.5.
+/// Each minor release that is served, its latest patch, and its programs. `etcdutl` is new in 3.5.
 const MINORS: [(u32, u32, &[&str]); 2] = [
     (4, 34, &["etcd", "etcdctl"]),
     (5, 16, &["etcd", "etcdctl", "etcdutl"]),
@@ -16,31 +15,31 @@ const BASES: [(&str, bool); 2] = [
     ("https://storage.googleapis.com/etcd/", false),
 ];
 
-/// What lies at an address.
+/// A downloadable file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Asset {
     pub bytes: Vec<u8>,
     /// A client that does not follow redirects gets nothing.
     pub redirected: bool,
-    /// What whoever downloads it must know.
+    /// A note to show the user after the download.
     pub note: String,
 }
 
-/// The answer to an address.
+/// The result of looking up a URL.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Answer {
-    /// Not one of the depot's.
+    /// Not one of the depot's URLs.
     Foreign,
     /// The publisher has no such file.
     NotFound,
-    /// It exists, but not here; why.
+    /// The file exists upstream but isn't served here, for this reason.
     Refused(String),
     Found(Asset),
 }
 
-/// Looks an address up. `machine` is the architecture as etcd calls it: `amd64`, `arm64`.
+/// Looks up a URL. `machine` is the architecture as etcd names it: `amd64`, `arm64`.
 pub fn look_up(url: &str, machine: &str) -> Answer {
-    // A client that is told no scheme asks by http, and is sent on to https.
+    // Without a scheme, clients use http and are redirected to https.
     let url = match url.split_once("://") {
         Some(("https", _)) => url.to_owned(),
         Some(("http", rest)) => format!("https://{rest}"),
@@ -66,8 +65,8 @@ pub fn look_up(url: &str, machine: &str) -> Answer {
             bytes: archive(),
             redirected,
             note: format!(
-                "etcd {tag} is served by the lab; the programs in it are the lab's own, and tell \
-                 their own version"
+                "etcd {tag} is served by the lab; it contains the lab's own programs, whose \
+                 version may differ"
             ),
         });
     }
@@ -76,7 +75,7 @@ pub fn look_up(url: &str, machine: &str) -> Answer {
         return Answer::Found(Asset {
             bytes: format!("{sum}  {own}.tar.gz\n").into_bytes(),
             redirected,
-            note: "the sums are those of the archives that the lab serves".into(),
+            note: "these checksums are for the archives that the lab serves".into(),
         });
     }
     let others = ["amd64", "arm64", "ppc64le", "s390x"];
@@ -84,12 +83,12 @@ pub fn look_up(url: &str, machine: &str) -> Answer {
         .iter()
         .any(|other| file == format!("{}.tar.gz", name(other)))
     {
-        return Answer::Refused(format!("the lab serves programs for {machine} alone"));
+        return Answer::Refused(format!("the lab only serves programs for {machine}"));
     }
     Answer::NotFound
 }
 
-/// The programs of a release that exists, by its tag: `v3.5.16`.
+/// The programs in the release with this tag (`v3.5.16`); `None` if there is no such release.
 fn programs(tag: &str) -> Option<&'static [&'static str]> {
     let mut numbers = tag.strip_prefix("v3.")?.split('.');
     let (minor, patch) = (numbers.next()?, numbers.next()?);

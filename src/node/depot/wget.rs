@@ -1,5 +1,4 @@
-//! `wget` of a node. Addresses of the depot are answered here; for any other the host's own
-//! wget runs, which finds no network.
+//! `wget` on a node. Serves the depot's URLs itself, and runs the host's wget for all others.
 
 use std::{
     fs,
@@ -26,9 +25,9 @@ struct Options {
     directory: Option<String>,
     quiet: bool,
     brief: bool,
-    /// `-nc`: leave what is there.
+    /// `-nc`: keep an existing file.
     no_clobber: bool,
-    /// `-N`, `-c`: write over what is there.
+    /// `-N`, `-c`: overwrite an existing file.
     overwrite: bool,
     urls: Vec<String>,
 }
@@ -37,7 +36,7 @@ struct Options {
 pub fn run(words: &[String]) -> u8 {
     let options = match parse(words.get(1..).unwrap_or_default()) {
         Ok(options) => options,
-        // An option that is not known here may be known there, unless the address is ours.
+        // The host's wget may know options that we don't.
         Err(_) if !names_ours(words) => return become_the_hosts("wget", words),
         Err(text) => {
             eprintln!("{text}");
@@ -109,7 +108,7 @@ fn parse(words: &[String]) -> Result<Options, String> {
     Ok(options)
 }
 
-/// The name that a file gets which is there already: `name.1`, `name.2`…
+/// The first name that doesn't exist yet: `name`, `name.1`, `name.2`…
 fn free_name(path: PathBuf, exists: impl Fn(&Path) -> bool) -> PathBuf {
     if !exists(&path) {
         return path;
@@ -149,7 +148,9 @@ fn fetch(url: &str, options: &Options) -> u8 {
         }
         Answer::Foreign => {
             say("\n".into());
-            eprintln!("wget: unable to resolve host address in '{url}': the lab has no way out");
+            eprintln!(
+                "wget: unable to resolve host address in '{url}': the lab has no internet access"
+            );
             return 4;
         }
     };

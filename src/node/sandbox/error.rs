@@ -1,5 +1,4 @@
-//! What can go wrong in this crate, in words that say what happened, why and
-//! what to do about it.
+//! This crate's errors. Each message says what failed, why, and if possible how to fix it.
 
 use std::path::PathBuf;
 
@@ -7,26 +6,26 @@ use std::path::PathBuf;
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// The host does not let this user make namespaces.
+    /// The host doesn't allow this user to create namespaces.
     #[error(transparent)]
     Preflight(#[from] Preflight),
 
-    /// A system call, or a step made of some, failed.
+    /// A system call or other IO operation failed.
     #[error("could not {what}: {source}")]
     Io {
         /// The step in the infinitive, such as `mount the overlay on /usr`.
         what: String,
-        /// What the kernel answered.
+        /// The underlying error.
         #[source]
         source: std::io::Error,
     },
 
-    /// One of the processes that build the fabric gave up; its own words.
+    /// A helper process failed with this message.
     #[error("{0}")]
     Child(String),
 
-    /// A fabric of this session directory runs already.
-    #[error("the lab in {} is running already (process {pid}); stop it first, or attach to it", dir.display())]
+    /// A fabric is already running in this session directory.
+    #[error("the lab in {} is already running (process {pid}); stop it first, or attach to it", dir.display())]
     AlreadyRunning {
         /// The session directory.
         dir: PathBuf,
@@ -51,7 +50,7 @@ pub enum Error {
     #[error("the node {0:?} is down; reboot it first")]
     NodeDown(String),
 
-    /// The specification contradicts itself.
+    /// The specification is invalid.
     #[error("{0}")]
     Spec(String),
 
@@ -65,86 +64,84 @@ pub enum Error {
         reason: String,
     },
 
-    /// There is no such container, or its state was cleared away.
+    /// The container doesn't exist or was removed.
     #[error("there is no container {0}")]
     NoSuchContainer(String),
 
-    /// A unit file, a command to init or an answer of it is not understood.
+    /// A unit file, a request to init or its response is invalid.
     #[error("{0}")]
     Unit(String),
 }
 
-/// Why the host cannot run a fabric. Each variant is one clear sentence that
-/// says what to switch on.
+/// Why the host can't run a fabric. Each message says how to fix it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Preflight {
-    /// Debian's and Arch's switch.
+    /// Disabled by the sysctl that Debian and Arch kernels have.
     #[error(
-        "unprivileged user namespaces are switched off (kernel.unprivileged_userns_clone = 0): \
-         switch them on with `sudo sysctl -w kernel.unprivileged_userns_clone=1`"
+        "unprivileged user namespaces are disabled (kernel.unprivileged_userns_clone = 0): \
+         enable them with `sudo sysctl -w kernel.unprivileged_userns_clone=1`"
     )]
     UsernsClone,
     /// The limit on user namespaces is zero.
     #[error(
-        "user namespaces are switched off (user.max_user_namespaces = 0): \
-         switch them on with `sudo sysctl -w user.max_user_namespaces=15000`"
+        "user namespaces are disabled (user.max_user_namespaces = 0): enable them with `sudo \
+         sysctl -w user.max_user_namespaces=15000`"
     )]
     MaxUserNamespaces,
     /// Ubuntu's restriction since 23.10.
     #[error(
-        "AppArmor keeps unprivileged user namespaces powerless \
-         (kernel.apparmor_restrict_unprivileged_userns = 1): switch that off with \
-         `sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0`"
+        "AppArmor restricts unprivileged user namespaces \
+         (kernel.apparmor_restrict_unprivileged_userns = 1): allow them with `sudo sysctl -w \
+         kernel.apparmor_restrict_unprivileged_userns=0`"
     )]
     AppArmor,
-    /// The kernel makes none for a process whose root is not that of its mounts.
+    /// The kernel doesn't create user namespaces inside a chroot.
     #[error(
-        "this process runs in a chroot, where the kernel makes no user namespaces: run kubedrill \
-         outside of it, or start a container from those files"
+        "user namespaces can't be created in a chroot: run kubedrill outside it, or use a \
+         container instead"
     )]
     Chroot,
-    /// Namespaces are entered through it.
-    #[error("there is no /proc: mount it with `mount -t proc proc /proc`")]
+    /// `/proc`, which is needed to enter namespaces, isn't mounted.
+    #[error("/proc is not mounted: mount it with `mount -t proc proc /proc`")]
     NoProc,
-    /// The kernel was built without them, or something (seccomp, a container
-    /// runtime) refuses the call.
+    /// The kernel doesn't support the namespace, or seccomp or a container runtime blocks it.
     #[error(
-        "this process may not make a {namespace} namespace ({reason}): if it runs in a container, \
-         start that with `--security-opt seccomp=unconfined --security-opt apparmor=unconfined \
-         --security-opt systempaths=unconfined`; otherwise ask for a kernel with user namespaces"
+        "could not create a {namespace} namespace ({reason}): if this is a container, start it \
+         with `--security-opt seccomp=unconfined --security-opt apparmor=unconfined \
+         --security-opt systempaths=unconfined`; otherwise you need a kernel with user \
+         namespaces"
     )]
     Refused {
         /// `user`, `mount`, `pid`, `network`, `ipc` or `uts`.
         namespace: &'static str,
-        /// What the kernel answered.
+        /// The kernel's error.
         reason: String,
     },
-    /// `/proc` of a surrounding container is covered by masks, which the kernel
-    /// does not let a new `/proc` uncover.
+    /// The surrounding container masks parts of `/proc`, so the kernel refuses to mount a new one.
     #[error(
-        "a fresh /proc may not be mounted ({reason}): parts of this container's /proc are covered; \
+        "could not mount a new /proc ({reason}): parts of this container's /proc are masked; \
          start the container with `--security-opt systempaths=unconfined`"
     )]
     MaskedProc {
-        /// What the kernel answered.
+        /// The kernel's error.
         reason: String,
     },
-    /// `newuidmap` is there, and a range that it can't map.
+    /// `newuidmap` is installed but can't map the configured range.
     #[error(
-        "the users of labs can't be mapped ({reason}): correct the range of this user in \
-         /etc/subuid and /etc/subgid, or remove it, and labs have no user but root"
+        "could not map users for labs ({reason}): fix your range in /etc/subuid and \
+         /etc/subgid, or remove it to run labs with root only"
     )]
     UserMap {
-        /// What the helper said.
+        /// The helper's error message.
         reason: String,
     },
-    /// Another trial step failed.
-    #[error("this host cannot run a lab: could not {what} ({reason})")]
+    /// Another step of the check failed.
+    #[error("this machine can't run labs: could not {what} ({reason})")]
     Other {
         /// The step in the infinitive.
         what: String,
-        /// What the kernel answered.
+        /// The kernel's error.
         reason: String,
     },
 }
@@ -156,7 +153,7 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 pub(crate) trait Context<T> {
     /// `what` completes the sentence “could not …”.
     fn context(self, what: impl Into<String>) -> Result<T>;
-    /// As [`Context::context`], with the text made only when it is needed.
+    /// Like [`Context::context`], but builds the text only on failure.
     fn with_context(self, what: impl FnOnce() -> String) -> Result<T>;
 }
 

@@ -1,9 +1,8 @@
-//! Which users of the host stand for the users of a lab.
+//! Maps a lab's users to host users.
 //!
-//! Real root never maps itself: root in a node would then own what the kernel
-//! gives to root, `/proc/sysrq-trigger` for one. It maps a range that no one
-//! uses. An ordinary user maps itself to root, and its range of `/etc/subuid` to
-//! the others if `newuidmap` is installed.
+//! Real root never maps itself, because a node's root would then own files such as
+//! `/proc/sysrq-trigger`; it maps an unused range instead. An ordinary user is mapped to root, and
+//! their range in `/etc/subuid` to the other users if `newuidmap` is installed.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -11,9 +10,8 @@ use std::{env, fs, io};
 
 use nix::unistd::{Uid, User};
 
-/// The first user of the range that root takes if `/etc/subuid` gives it none.
-/// It follows the range that systemd gives to containers and no convention
-/// names it (systemd, docs/UIDS-GIDS.md).
+/// The start of root's range if `/etc/subuid` assigns none. It is unallocated, just above systemd's
+/// range for containers (systemd, docs/UIDS-GIDS.md).
 const UNUSED: u32 = 0x7000_0000;
 /// How many users a full range has.
 const FULL: u32 = 65536;
@@ -26,7 +24,7 @@ pub(crate) struct Range {
     pub(crate) count: u32,
 }
 
-/// How the map is brought to the kernel.
+/// How the map is written.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Writer {
     /// Written by this process.
@@ -41,12 +39,12 @@ pub(crate) struct IdMap {
     uids: Vec<Range>,
     gids: Vec<Range>,
     writer: Writer,
-    /// Whether the kernel demands that setgroups be given up first.
+    /// Whether the kernel requires `setgroups` to be denied first.
     deny_setgroups: bool,
 }
 
 impl IdMap {
-    /// The map that this process may make.
+    /// The best map that this process is allowed to create.
     pub(crate) fn choose() -> IdMap {
         let (uid, gid) = (nix::unistd::geteuid(), nix::unistd::getegid());
         if uid.is_root() {
@@ -120,7 +118,7 @@ impl IdMap {
         })
     }
 
-    /// Whether there is more than root.
+    /// Whether any user other than root is mapped.
     pub(crate) fn has_users(&self) -> bool {
         self.uids.iter().map(|range| range.count).sum::<u32>() > 1
     }
@@ -130,7 +128,7 @@ impl IdMap {
         (self.uids[0].outside, self.gids[0].outside)
     }
 
-    /// The map that is this one seen from within: everything to itself.
+    /// The identity map of the same IDs, for a nested user namespace.
     pub(crate) fn identity(&self) -> IdMap {
         let flat = |ranges: &[Range]| {
             ranges
@@ -223,7 +221,7 @@ fn choose_root_range(own: &[Range], sub: &str) -> Option<Range> {
     if has(wanted.0, wanted.1.min(FULL)) {
         return range(wanted.0, wanted.1.min(FULL));
     }
-    // Within a container: the upper part of what that has, without its root.
+    // Inside a container, use the top of its range, excluding its root.
     let widest = own.iter().max_by_key(|range| range.count)?;
     let start = widest.inside.max(1);
     let count = (widest.inside.checked_add(widest.count)?).checked_sub(start)?;

@@ -1,5 +1,5 @@
-//! The applets `hostnamectl` and `timedatectl` of a node. systemd's own ask its bus, which a
-//! node lacks; what they show lies in files.
+//! The applets `hostnamectl` and `timedatectl`. The real ones need D-Bus, which nodes don't have,
+//! so these read the files directly.
 
 use std::ffi::OsString;
 use std::fs;
@@ -23,7 +23,7 @@ show                Show properties of the time zone\n  \
 set-timezone ZONE   Set the time zone\n  \
 list-timezones      Show known time zones";
 
-/// What `run` prints, or why it can't.
+/// A command's output or error message.
 type Answer = Result<String, String>;
 
 /// The applet `hostnamectl`.
@@ -43,7 +43,7 @@ fn words(args: &[OsString]) -> Vec<String> {
         .collect()
 }
 
-/// What options ask for, apart from the verb and its arguments.
+/// The parsed command line.
 #[derive(Default)]
 struct Options {
     verb: Vec<String>,
@@ -113,7 +113,7 @@ fn hostname(words: &[String], root: &Path) -> Answer {
             return Ok(read(root, "etc/hostname") + "\n");
         }
         ([] | ["status" | "hostname"], Some("--transient")) => return Ok(format!("{name}\n")),
-        // Nobody has given it a pretty one.
+        // Nodes have no pretty hostname.
         ([] | ["status" | "hostname"], Some(_)) => return Ok("\n".to_owned()),
         _ => {}
     }
@@ -145,8 +145,7 @@ fn hostname(words: &[String], root: &Path) -> Answer {
         ["hostname"] => Ok(format!("{name}\n")),
         ["--help", ..] => Ok(format!("{HOSTNAMECTL}\n")),
         ["hostname" | "set-hostname", ..] => Err(
-            "Could not set hostname: a node keeps the name that its lab gives it, by which the \
-             other nodes find it"
+            "Could not set hostname: nodes can't be renamed, because they find each other by name"
                 .to_owned(),
         ),
         [
@@ -166,7 +165,7 @@ fn architecture() -> &'static str {
     }
 }
 
-/// Names to the right of their column, as systemd's tables have them.
+/// Formats rows with right-aligned labels, like systemd.
 fn table(rows: &[(&str, String)]) -> String {
     let width = rows.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
     let rows = rows.iter();
@@ -174,7 +173,7 @@ fn table(rows: &[(&str, String)]) -> String {
         .collect()
 }
 
-/// The name of the time zone in which programs of the node tell the time.
+/// The name of the node's time zone.
 fn zone(root: &Path) -> String {
     let link = fs::read_link(root.join("etc/localtime")).unwrap_or_default();
     let link = link.to_string_lossy();
@@ -204,7 +203,7 @@ fn time(words: &[String], root: &Path) -> Answer {
                     "Time zone",
                     format!("{} ({})", zone(root), local.strftime("%Z, %z")),
                 ),
-                // Whoever keeps the clock is the host, whose daemons no node sees.
+                // The host manages the clock, and nodes can't see its daemons.
                 ("System clock synchronized", "n/a".to_owned()),
                 ("NTP service", "n/a".to_owned()),
                 ("RTC in local TZ", "no".to_owned()),
@@ -233,10 +232,9 @@ fn time(words: &[String], root: &Path) -> Answer {
         ["set-timezone", name] => set_zone(name, root),
         ["--help", ..] => Ok(format!("{TIMEDATECTL}\n")),
         ["set-timezone", ..] => Err("Too few arguments.".to_owned()),
-        ["set-time" | "set-ntp" | "set-local-rtc", ..] => Err(
-            "Failed to set time: the clock of a node is the host's, which no node may set"
-                .to_owned(),
-        ),
+        ["set-time" | "set-ntp" | "set-local-rtc", ..] => {
+            Err("Failed to set time: a node's clock is the host's and can't be changed".to_owned())
+        }
         [other, ..] => Err(format!("Unknown command verb '{other}'.")),
     }
 }
@@ -248,7 +246,7 @@ fn zoneinfo(root: &Path) -> PathBuf {
 
 fn zones(root: &Path) -> String {
     let table = fs::read_to_string(zoneinfo(root).join("tzdata.zi")).unwrap_or_default();
-    // `Z NAME…` is a zone, `L TARGET NAME` another name of one.
+    // `Z NAME…` defines a zone, `L TARGET NAME` an alias.
     let names = table.lines().filter_map(|line| {
         let mut words = line.split(' ');
         match words.next()? {
@@ -273,7 +271,7 @@ fn set_zone(name: &str, root: &Path) -> Answer {
         ));
     }
     let failed = |error: std::io::Error| format!("Failed to set time zone: {error}");
-    // Another name first, so that there is a zone at every moment.
+    // Replace the link atomically.
     let (link, fresh) = (root.join("etc/localtime"), root.join("etc/.localtime.new"));
     let _ = fs::remove_file(&fresh);
     let target = format!("/usr/share/zoneinfo/{name}");

@@ -1,5 +1,5 @@
-//! The network of a fabric by rtnetlink(7): a bridge, links, addresses, routes.
-//! Synchronous and without threads, because its callers still have to fork.
+//! A minimal rtnetlink(7) client for bridges, veth pairs, addresses and routes. It is synchronous
+//! and spawns no threads, because its callers still have to fork.
 
 use std::io;
 use std::net::Ipv4Addr;
@@ -35,7 +35,7 @@ const RTA_OIF: u16 = 4;
 const RTA_GATEWAY: u16 = 5;
 const IFF_UP: u32 = 1;
 
-/// A message that is being written; attributes nest.
+/// Builds a message with nested attributes.
 struct Message(Vec<u8>);
 
 impl Message {
@@ -47,7 +47,7 @@ impl Message {
         Message(bytes)
     }
 
-    /// `struct ifinfomsg` of an index (0: none) with flags to set.
+    /// Appends a `struct ifinfomsg`. Index 0 means unspecified.
     fn link(&mut self, index: u32, up: bool) {
         let flags = if up { IFF_UP } else { 0 };
         self.0.extend([libc::AF_UNSPEC as u8, 0, 0, 0]);
@@ -78,7 +78,7 @@ impl Message {
     }
 }
 
-/// A socket into the network namespace of the moment it was opened.
+/// A socket tied to the network namespace in which it was opened.
 pub(crate) struct Netlink(OwnedFd);
 
 impl Netlink {
@@ -101,9 +101,7 @@ impl Netlink {
         let read = recv(self.0.as_raw_fd(), &mut answer, MsgFlags::empty())?;
         let kind = u16::from_ne_bytes([answer[4], answer[5]]);
         if read < 20 || kind != NLMSG_ERROR {
-            return Err(io::Error::other(
-                "rtnetlink gave an answer that is not understood",
-            ));
+            return Err(io::Error::other("unexpected response from rtnetlink"));
         }
         match i32::from_ne_bytes([answer[16], answer[17], answer[18], answer[19]]) {
             0 => Ok(()),
@@ -111,7 +109,7 @@ impl Netlink {
         }
     }
 
-    /// Makes a bridge, down.
+    /// Creates a bridge, initially down.
     pub(crate) fn add_bridge(&self, name: &str) -> io::Result<()> {
         let mut message = Message::new(RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL);
         message.link(0, false);
@@ -122,8 +120,8 @@ impl Netlink {
         self.request(message)
     }
 
-    /// Makes a pair of links: `name` here on the bridge and up, `peer` in the
-    /// network namespace of a process, with that hardware address.
+    /// Creates a veth pair. `name` is attached to `bridge` and up; `peer` is in the network
+    /// namespace of `peer_pid`, with the given MAC address.
     pub(crate) fn add_veth(
         &self,
         name: &str,
@@ -157,7 +155,7 @@ impl Netlink {
         self.request(message)
     }
 
-    /// Switches a link on.
+    /// Brings a link up.
     pub(crate) fn up(&self, name: &str) -> io::Result<()> {
         let mut message = Message::new(RTM_NEWLINK, 0);
         message.link(index_of(name)?, true);
@@ -175,7 +173,7 @@ impl Netlink {
         self.request(message)
     }
 
-    /// Sends everything that is not local to a gateway.
+    /// Adds a default route via `gateway`.
     pub(crate) fn add_default_route(&self, name: &str, gateway: Ipv4Addr) -> io::Result<()> {
         const RT_TABLE_MAIN: u8 = 254;
         const RTPROT_BOOT: u8 = 3;

@@ -1,19 +1,18 @@
-//! `peer-link`: a line between two sites, as a relay of TCP in userspace that a lab can make
-//! slow or cut. Its configuration is a file of `name=value` lines:
+//! `peer-link`: a userspace TCP relay that simulates a slow or cut line between two sites. Its
+//! configuration file has `name=value` lines:
 //!
-//! - `listen`: the address where it takes connections,
-//! - `to`: the address to which it passes them on,
-//! - `hold_ms`: for how long it holds back what comes from there, to send it all at once; 0
-//!   (or absent) for a good line,
-//! - `cut`: `yes` lets nothing through, in or out; anything else, or absent, is a whole line.
+//! - `listen`: the address to accept connections on
+//! - `to`: the address to forward them to
+//! - `hold_ms`: how long to buffer responses before sending them in one burst; default 0
+//! - `cut`: `yes` blocks traffic in both directions; anything else lets it through
 //!
-//! A change of the last two counts within a moment. A connection's first seconds are never
-//! held back, so that it comes about at all.
+//! Changes to the last two take effect while it runs. The first seconds of a connection are never
+//! delayed, so that handshakes succeed.
 //!
-//! What a site sends on connections that it opened itself passes the other site's line only.
-//! So that a cut holds both ways, the lines tell each other by UDP, on the port where they
-//! listen, whether they are cut: whoever has no line there does not answer, and is not cut.
-//! Nothing is lost on a cut line that is whole again before an end gave up, as with TCP.
+//! A site's outgoing connections pass only through the other site's relay. To make a cut work both
+//! ways, relays ask each other over UDP, on their listening port, whether they are cut; a site
+//! without a relay counts as not cut. As with real TCP, no data is lost if the line is restored
+//! before either end gives up.
 
 use std::{
     collections::BTreeMap,
@@ -35,13 +34,13 @@ use std::{
 
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 
-/// How long a new connection passes unhindered.
+/// How long a new connection is exempt from delays.
 const OPENING: Duration = Duration::from_secs(3);
-/// How often the file is read, and other lines are asked.
+/// How often to reread the file and poll the other relays.
 const READ_AGAIN: Duration = Duration::from_millis(200);
-/// What is held back of one connection at most, in bytes.
+/// The maximum number of bytes to buffer per connection.
 const MOST: usize = 1 << 20;
-/// What a line asks of another, and the answers.
+/// The UDP query between relays, and its responses.
 const QUESTION: &[u8] = b"cut?";
 const CUT: &[u8] = b"yes";
 const WHOLE: &[u8] = b"no";
@@ -61,12 +60,12 @@ pub fn run(args: &[OsString]) -> ExitCode {
     }
 }
 
-/// How the line is now.
+/// The line's current state.
 #[derive(Default)]
 struct Line {
     hold_ms: AtomicU64,
     cut: AtomicBool,
-    /// Whether the lines of other sites are cut, of all that ever called.
+    /// For each site that has ever connected, whether its line is cut.
     others: Mutex<BTreeMap<IpAddr, Arc<AtomicBool>>>,
 }
 
@@ -79,14 +78,14 @@ impl Line {
         self.cut.store(cut, Ordering::Relaxed);
     }
 
-    /// Whether the line of a site that calls is cut, as far as is known.
+    /// The last known cut state of a connecting site.
     fn other(&self, site: IpAddr) -> Arc<AtomicBool> {
         let mut others = self.others.lock().unwrap_or_else(PoisonError::into_inner);
         Arc::clone(others.entry(site).or_default())
     }
 }
 
-/// What one connection passes: the line here and that of the caller's site.
+/// A connection's path: this line and the client's.
 #[derive(Clone)]
 struct Way {
     line: Arc<Line>,
@@ -98,10 +97,10 @@ impl Way {
         self.line.cut.load(Ordering::Relaxed) || self.other.load(Ordering::Relaxed)
     }
 
-    /// Waits until the way is whole.
+    /// Waits until neither line is cut.
     ///
     /// # Errors
-    /// `stream`'s other end gave up before.
+    /// The peer of `stream` disconnected first.
     fn await_whole(&self, stream: &TcpStream) -> io::Result<()> {
         while self.is_cut() {
             let gave_up = PollFlags::from_bits_retain(libc::POLLRDHUP);
@@ -121,7 +120,7 @@ fn relay(file: &Path) -> io::Result<std::convert::Infallible> {
         settings
             .get(name)
             .cloned()
-            .ok_or_else(|| io::Error::other(format!("it says not {name}=ADDRESS:PORT")))
+            .ok_or_else(|| io::Error::other(format!("missing {name}=ADDRESS:PORT")))
     };
     let (listen, to) = (named("listen")?, named("to")?);
     let line = Arc::new(Line::default());
@@ -140,7 +139,7 @@ fn relay(file: &Path) -> io::Result<std::convert::Infallible> {
     let asking = Arc::clone(&line);
     thread::spawn(move || ask_others(port, &asking));
     loop {
-        // A connection that ended before it was taken is no reason to stop.
+        // Keep going if a connection is aborted before it is accepted.
         let Ok((client, site)) = listener.accept() else {
             thread::sleep(READ_AGAIN);
             continue;
@@ -151,13 +150,13 @@ fn relay(file: &Path) -> io::Result<std::convert::Infallible> {
             line: Arc::clone(&line),
         };
         thread::spawn(move || {
-            // Whoever is on the other side sees the connection end, and says so.
+            // On an error, the peers see the connection close and report it themselves.
             let _ = connect(&client, &to, &way);
         });
     }
 }
 
-/// Tells the init of the node that connections are taken, if it asked to be told (sd_notify(3)).
+/// Notifies init that the relay is ready, if `NOTIFY_SOCKET` is set (sd_notify(3)).
 fn say_ready() -> io::Result<()> {
     match env::var_os("NOTIFY_SOCKET") {
         Some(path) => UnixDatagram::unbound()?.send_to(b"READY=1", path).map(drop),
@@ -182,7 +181,7 @@ fn parse(text: &str) -> BTreeMap<String, String> {
 fn watch(file: &Path, line: &Line) {
     loop {
         thread::sleep(READ_AGAIN);
-        // A file that is being edited counts once it is whole again.
+        // Keep the old settings while the file is unreadable, as it may be during an edit.
         if let Ok(settings) = read(file) {
             line.set(&settings);
         }
@@ -196,7 +195,7 @@ fn answer(questions: &UdpSocket, line: &Line) {
         match questions.recv_from(&mut question) {
             Ok((length, from)) if &question[..length] == QUESTION => {
                 let cut = line.cut.load(Ordering::Relaxed);
-                // Who asks asks again.
+                // If the reply is lost, the peer asks again.
                 let _ = questions.send_to(if cut { CUT } else { WHOLE }, from);
             }
             Ok(_) => {}
@@ -205,7 +204,7 @@ fn answer(questions: &UdpSocket, line: &Line) {
     }
 }
 
-/// Asks the lines of all sites that ever called whether they are cut.
+/// Polls the relay of every site that has connected.
 fn ask_others(port: u16, line: &Line) {
     loop {
         thread::sleep(READ_AGAIN);
@@ -217,11 +216,11 @@ fn ask_others(port: u16, line: &Line) {
         for (site, cut) in others {
             match ask(SocketAddr::new(site, port)) {
                 Ok(is_cut) => cut.store(is_cut, Ordering::Relaxed),
-                // There is no line there that could be cut.
+                // That site has no relay.
                 Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => {
                     cut.store(false, Ordering::Relaxed);
                 }
-                // It is as it was, until it is known to be otherwise.
+                // Keep the last known state.
                 Err(_) => {}
             }
         }
@@ -260,7 +259,7 @@ fn connect(client: &TcpStream, to: &str, way: &Way) -> io::Result<()> {
     result
 }
 
-/// Passes on what comes from `from`, as long as the way is whole.
+/// Forwards data, pausing while the path is cut.
 fn pass(mut from: &TcpStream, mut to: &TcpStream, way: &Way) -> io::Result<()> {
     let mut buffer = vec![0; 1 << 16];
     loop {
@@ -273,7 +272,7 @@ fn pass(mut from: &TcpStream, mut to: &TcpStream, way: &Way) -> io::Result<()> {
     }
 }
 
-/// Passes on what comes from `from`, all of a hold's time at once.
+/// Forwards data in bursts, buffering it for `hold_ms` each time.
 fn hold_back(mut from: &TcpStream, mut to: &TcpStream, way: &Way) -> io::Result<()> {
     let opened = Instant::now();
     let mut buffer = vec![0; 1 << 16];
@@ -302,7 +301,7 @@ fn hold_back(mut from: &TcpStream, mut to: &TcpStream, way: &Way) -> io::Result<
                 Ok(0) => ended = true,
                 Ok(count) => held.extend(&buffer[..count]),
                 Err(error) if is_time_out(&error) => break,
-                // A limit lets any signal end the wait.
+                // With a read timeout, any signal interrupts the call.
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 Err(error) => return Err(error),
             }
@@ -373,7 +372,7 @@ mod tests {
         }
     }
 
-    /// Both lines' cuts stop both directions; what was sent meanwhile arrives afterwards.
+    /// Cutting either line blocks both directions, and the data arrives once it is restored.
     #[test]
     fn a_cut_holds_both_ways_and_loses_nothing() {
         for (own, forth) in [(true, true), (true, false), (false, true), (false, false)] {

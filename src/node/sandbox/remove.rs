@@ -1,4 +1,4 @@
-//! Removing a tree that a lab has had its way with.
+//! Deletes a lab's files, whatever their owners and permissions.
 
 use std::fs;
 use std::io;
@@ -8,9 +8,8 @@ use std::process::Command;
 
 use crate::fabric::in_user_namespace;
 
-/// Removes a directory and all below it, following no link. Directories that
-/// even their owner may not enter (an overlay's work directory has mode 000) are
-/// opened up first.
+/// Deletes a directory recursively, without following symlinks. Fixes the permissions of
+/// inaccessible directories first: an overlay's work directory has mode 000.
 pub(crate) fn remove_tree(path: &Path) -> io::Result<()> {
     match fs::symlink_metadata(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
@@ -34,8 +33,7 @@ pub(crate) fn remove_tree(path: &Path) -> io::Result<()> {
     fs::remove_dir(path)
 }
 
-/// Removes a tree as root of a user namespace with all users that a lab may have
-/// had, in a process of its own.
+/// Deletes a tree from a child process that is root in a namespace with the lab's user map.
 pub(crate) fn remove_as_root(path: &Path) -> io::Result<()> {
     let output = Command::new("/proc/self/exe")
         .args(["sandbox-enter", "remove"])

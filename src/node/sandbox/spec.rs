@@ -1,4 +1,4 @@
-//! What a fabric and its nodes shall look like: plain data, no IO.
+//! Specifications of a fabric and its nodes: plain data, no IO.
 
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
@@ -12,12 +12,12 @@ use crate::error::{Error, Result};
 pub struct Subnet {
     /// Any address of the network; its host bits are ignored.
     pub address: Ipv4Addr,
-    /// Leading bits of the network, 1 to 30.
+    /// The prefix length, 1 to 30.
     pub prefix: u8,
 }
 
 impl Subnet {
-    /// The network's address of all zero host bits plus `n`.
+    /// The network address plus `n`.
     pub fn host(&self, n: u32) -> Ipv4Addr {
         Ipv4Addr::from((u32::from(self.address) & self.mask()) + n)
     }
@@ -52,8 +52,8 @@ impl Default for Subnet {
 /// A lab's machines and the network between them.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct FabricSpec {
-    /// Where everything of the session lives on the host. Made if absent, mode
-    /// 0700. The nodes' trees below it survive a stop and can be booted again.
+    /// The session's directory on the host, created with mode 0700 if necessary. The nodes' files
+    /// in it survive a stop and can be booted again.
     pub session_dir: PathBuf,
     /// The network of the nodes; its first address is the bridge.
     pub subnet: Subnet,
@@ -61,13 +61,12 @@ pub struct FabricSpec {
     pub nodes: Vec<NodeSpec>,
     /// The kubedrill binary, which is every applet and every node's init.
     pub program: PathBuf,
-    /// Processes and threads that all users of all nodes may have together.
+    /// The limit on processes and threads across all users of all nodes.
     #[serde(default = "max_processes")]
     pub max_processes: u64,
 }
 
-/// More than any lab needs on a machine with many cores, and half of what the kernel has
-/// numbers for where it has few.
+/// More than any lab needs even with many cores, and half of the kernel's default `pid_max`.
 fn max_processes() -> u64 {
     16384
 }
@@ -84,13 +83,13 @@ impl FabricSpec {
         }
     }
 
-    /// Refuses contradictions: no nodes, equal names or addresses, names that
-    /// are not host names, addresses outside of the network.
+    /// Checks that there is at least one node, and that all names and addresses are valid and
+    /// unique.
     pub fn check(&self) -> Result<()> {
         let wrong = |text: String| Err(Error::Spec(text));
         if !(1..=30).contains(&self.subnet.prefix) {
             return wrong(format!(
-                "a network of /{} has no room for nodes",
+                "a /{} network has no room for nodes",
                 self.subnet.prefix
             ));
         }
@@ -100,13 +99,14 @@ impl FabricSpec {
         for (index, node) in self.nodes.iter().enumerate() {
             if !is_host_name(&node.name) {
                 return wrong(format!(
-                    "{:?} is no name for a node: up to 63 lower-case letters, digits and hyphens",
+                    "invalid node name {:?}: expected up to 63 lower-case letters, digits and \
+                     hyphens",
                     node.name
                 ));
             }
             if !self.subnet.contains(node.address) || node.address == self.subnet.gateway() {
                 return wrong(format!(
-                    "the address {} of node {} must lie in {}/{} and differ from the bridge's {}",
+                    "the address {} of node {} must be in {}/{} and differ from the bridge's {}",
                     node.address,
                     node.name,
                     self.subnet.host(0),
@@ -145,26 +145,25 @@ pub struct NodeSpec {
     pub name: String,
     /// Its address on `eth0`.
     pub address: Ipv4Addr,
-    /// Names in the node's PATH (`/usr/local/bin`) that are kubedrill:
-    /// `etcdctl`, `kubectl`, `kubelet`, `crictl`, `systemctl`, `sudo`, `ssh`…
+    /// The applets to link in the node's `/usr/local/bin`: `etcdctl`, `kubectl`, `kubelet`,
+    /// `crictl`, `systemctl`, `sudo`, `ssh`…
     pub applets: Vec<String>,
-    /// Foreign binaries that take the place of applets of the same name, in the
-    /// node and in its containers: (name, path on the host).
+    /// Binaries that replace the applets of the same name, on the node and in its containers:
+    /// (name, path on the host).
     pub binaries: Vec<(String, PathBuf)>,
-    /// Written below the node's root before its first boot, and never again:
-    /// what the learner made of them survives a reboot and a resume.
+    /// Written only on the first boot, so that a student's changes survive a reboot or a resume.
     pub files: Vec<File>,
-    /// Made below the node's root before its first boot, before the files.
+    /// Created on the first boot, before the files.
     #[serde(default)]
     pub directories: Vec<Directory>,
-    /// Users that the node knows besides the host's system users, from its first boot.
+    /// Users to add on the first boot, besides the host's system users.
     #[serde(default)]
     pub users: Vec<Account>,
-    /// Directories of the host that appear in the node.
+    /// Host paths to mount into the node.
     pub binds: Vec<HostBind>,
     /// Units that are enabled at the first boot, such as `kubelet.service`.
     pub units: Vec<String>,
-    /// More lines for `/etc/hosts`; the fabric's nodes are in it anyway.
+    /// Extra entries for `/etc/hosts`, which always lists all nodes.
     pub hosts: Vec<(Ipv4Addr, Vec<String>)>,
 }
 
@@ -189,19 +188,19 @@ impl NodeSpec {
 /// A file of a node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct File {
-    /// Its absolute path in the node. Missing parents are made, mode 0755.
+    /// Its absolute path on the node. Missing parents are created with mode 0755.
     pub path: PathBuf,
     /// Permission bits, such as 0o600.
     pub mode: u32,
     /// Its owner and group in the node; 0 is root. Others need a host that maps
     /// more than one user into the lab (see [`crate::maps_users`]).
     pub uid: u32,
-    /// What is in it.
+    /// The file's contents.
     pub contents: Vec<u8>,
 }
 
 impl File {
-    /// A file of root's, mode 0644.
+    /// A file owned by root, with mode 0644.
     pub fn new(path: impl Into<PathBuf>, contents: impl Into<Vec<u8>>) -> Self {
         File {
             path: path.into(),
@@ -211,7 +210,7 @@ impl File {
         }
     }
 
-    /// The same file with other permission bits.
+    /// Sets the permission bits.
     pub fn mode(mut self, mode: u32) -> Self {
         self.mode = mode;
         self
@@ -221,7 +220,7 @@ impl File {
 /// A directory of a node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Directory {
-    /// Its absolute path in the node. Missing parents are made, mode 0755.
+    /// Its absolute path on the node. Missing parents are created with mode 0755.
     pub path: PathBuf,
     /// Permission bits, such as 0o700.
     pub mode: u32,
@@ -234,13 +233,13 @@ pub struct Directory {
 pub struct Account {
     /// Its name in `/etc/passwd` and `/etc/group`.
     pub name: String,
-    /// Its user and group; 1 to 999, as system users have.
+    /// Its UID and GID, in the system range 1 to 999.
     pub uid: u32,
     /// Its home, which need not exist.
     pub home: PathBuf,
 }
 
-/// A directory or file of the host that appears in a node.
+/// A bind mount from the host into a node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HostBind {
     /// Where it is on the host.
@@ -257,14 +256,13 @@ pub struct HostBind {
 pub struct Exec {
     /// The program, looked up in PATH if it has no slash, and its arguments.
     pub argv: Vec<String>,
-    /// Added to a login's environment (PATH, HOME, USER, SHELL, LANG, TERM) in a
-    /// node, or to the container's own.
+    /// Variables to add to the login environment on a node (PATH, HOME, USER, SHELL, LANG, TERM),
+    /// or to the container's environment.
     pub env: Vec<(String, String)>,
-    /// Where it starts; the user's home in a node, the container's own else.
+    /// The working directory. Defaults to the user's home on a node, or the container's own.
     pub cwd: Option<PathBuf>,
-    /// Whether it gets a terminal of its own, made in the node. The caller's
-    /// terminal, if standard input is one, turns raw meanwhile and passes on its
-    /// window size.
+    /// Whether to allocate a pseudo-terminal on the node. If standard input is a terminal, it is
+    /// put in raw mode and its size is forwarded.
     pub tty: bool,
     /// A user of the node's `/etc/passwd`, or a number; root if `None`.
     pub user: Option<String>,

@@ -1,5 +1,5 @@
-//! The applet `su` of a node. The host's own asks PAM and changes groups, which
-//! a node with a single mapped user forbids.
+//! The applet `su`. The host's `su` uses PAM and sets groups, which fails if only one user is
+//! mapped.
 
 use std::ffi::OsString;
 use std::path::PathBuf;

@@ -1,5 +1,5 @@
-//! The applet `sudo` of a node, where everyone who has a shell is root already:
-//! it runs commands with the environment, the user and the words of sudo(8).
+//! The applet `sudo`. Every shell on a node is already root, so it only reproduces the environment
+//! handling, user switching and messages of sudo(8).
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -43,7 +43,7 @@ pub(crate) fn run(args: &[OsString]) -> ExitCode {
     };
     match options.only {
         Some('V') => {
-            println!("Sudo of a kubedrill node: every shell here is root's already");
+            println!("Sudo for kubedrill nodes, where you are already root");
             return ExitCode::SUCCESS;
         }
         Some('h') => {
@@ -135,7 +135,7 @@ fn parse(words: &[String]) -> Result<Options, String> {
                             options.directory = Some(PathBuf::from(argument(tail)?));
                             break;
                         }
-                        // A prompt or a group: taken, as root needs neither.
+                        // Accepted and ignored: prompt, group and so on.
                         'p' | 'g' | 'C' | 'T' | 'r' | 't' => {
                             argument(tail)?;
                             break;
@@ -248,8 +248,7 @@ fn plan(options: &Options, user: User) -> Plan {
     }
 }
 
-/// Backslashes before everything that a shell could take for its own, as
-/// sudo(8) tells under `-i`: not before letters, digits, `_`, `-` and `$`.
+/// Escapes everything except letters, digits, `_`, `-` and `$`, as sudo(8) describes for `-i`.
 fn escape(word: &str) -> String {
     let mut out = String::new();
     for c in word.chars() {

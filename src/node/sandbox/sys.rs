@@ -1,5 +1,4 @@
-//! The few system calls that have no safe wrapper elsewhere. All `unsafe` of
-//! this crate that is not about terminals is here.
+//! Safe wrappers for the few system calls that have none elsewhere.
 
 use std::ffi::CString;
 use std::io;
@@ -10,7 +9,7 @@ use std::path::Path;
 use nix::sched::CloneFlags;
 use nix::sys::resource::{Resource, setrlimit};
 
-/// Turns the answer of a system call into a result.
+/// Converts a system call's return value to a `Result`.
 fn check(answer: i64) -> io::Result<i64> {
     if answer < 0 {
         Err(io::Error::last_os_error())
@@ -36,12 +35,12 @@ pub(crate) fn fork_into(namespaces: CloneFlags) -> io::Result<Option<i32>> {
     Ok(if pid == 0 { None } else { Some(pid as i32) })
 }
 
-/// How many threads this process has; 1 if that cannot be told.
+/// The number of threads in this process; 1 if unknown.
 pub(crate) fn threads() -> usize {
     std::fs::read_dir("/proc/self/task").map_or(1, Iterator::count)
 }
 
-/// Has the kernel kill this process when the thread that made it ends.
+/// Makes the kernel kill this process when the thread that created it exits.
 pub(crate) fn die_with_parent() -> io::Result<()> {
     // SAFETY: plain values only.
     check(i64::from(unsafe {
@@ -50,8 +49,8 @@ pub(crate) fn die_with_parent() -> io::Result<()> {
     .map(drop)
 }
 
-/// Whether other processes of the same user may look into this one through
-/// `/proc`, and whether its `/proc/PID` files belong to that user.
+/// Sets whether other processes of the same user can inspect this one, and whether its `/proc/PID`
+/// files belong to that user.
 pub(crate) fn set_dumpable(yes: bool) -> io::Result<()> {
     // SAFETY: plain values only.
     check(i64::from(unsafe {
@@ -60,9 +59,8 @@ pub(crate) fn set_dumpable(yes: bool) -> io::Result<()> {
     .map(drop)
 }
 
-/// Leaves the user's session keyring behind, so that a node cannot read it. Where there are
-/// none, or a filter forbids them to this process and all that come of it, there is nothing
-/// to leave.
+/// Joins a new session keyring, so that a node can't read the user's. Succeeds if keyrings are
+/// unsupported or blocked by seccomp, because the node can't use them then either.
 pub(crate) fn leave_keyring() -> io::Result<()> {
     const KEYCTL_JOIN_SESSION_KEYRING: i32 = 1;
     // SAFETY: a null name asks for an anonymous keyring.
@@ -76,24 +74,23 @@ pub(crate) fn leave_keyring() -> io::Result<()> {
     }
 }
 
-/// Processes and threads that one of a node's users may have.
+/// The limit on processes and threads for each of a node's users.
 const MAX_PROCESSES: u64 = 2048;
 
-/// What holds for every process of a node: a crash is no business of the host's core dump
-/// handler, and a fork bomb leaves the host its processes. The node's root is root in a
-/// user namespace only, and can't raise the limits.
+/// Sets the limits for every process on a node: no core dumps, and a process limit against fork
+/// bombs. The node's root can't raise them, since it is root only in a user namespace.
 pub(crate) fn limit_node_process() {
     let _ = setrlimit(Resource::RLIMIT_CORE, 0, 0);
     limit_processes(MAX_PROCESSES);
 }
 
-/// How many processes and threads this process's user may have from now on; whoever may have
-/// fewer keeps that. A user namespace that is made later holds as many in all.
+/// Sets `RLIMIT_NPROC`, unless the hard limit is already lower. It also caps the total of any user
+/// namespace created afterwards.
 pub(crate) fn limit_processes(count: u64) {
     let _ = setrlimit(Resource::RLIMIT_NPROC, count, count);
 }
 
-/// Marks every descriptor from `first` on to be closed by the next exec.
+/// Sets close-on-exec on all descriptors from `first` up.
 pub(crate) fn close_on_exec_from(first: RawFd) -> io::Result<()> {
     // SAFETY: plain values only; nothing is closed now.
     let answer = unsafe {
@@ -129,8 +126,8 @@ pub(crate) fn keep_on_exec(fd: BorrowedFd<'_>) -> io::Result<()> {
     .map(drop)
 }
 
-/// Has a command inherit a descriptor under its present number. No other command
-/// that is spawned meanwhile gets it.
+/// Lets `command` inherit a descriptor under its current number, without leaking it to other
+/// commands spawned meanwhile.
 pub(crate) fn pass_to_child(command: &mut std::process::Command, fd: OwnedFd) {
     use std::os::unix::process::CommandExt as _;
     // SAFETY: the closure makes one system call, which is safe between fork and
@@ -138,8 +135,7 @@ pub(crate) fn pass_to_child(command: &mut std::process::Command, fd: OwnedFd) {
     unsafe { command.pre_exec(move || keep_on_exec(fd.as_fd())) };
 }
 
-/// Makes `number` another name of a descriptor, open across exec; what had the
-/// number is closed.
+/// Duplicates `fd` as `number`, which stays open across exec. Closes whatever had that number.
 pub(crate) fn move_to(fd: &OwnedFd, number: RawFd) -> io::Result<()> {
     if fd.as_raw_fd() == number {
         return keep_on_exec(fd.as_fd());
@@ -149,7 +145,7 @@ pub(crate) fn move_to(fd: &OwnedFd, number: RawFd) -> io::Result<()> {
     check(i64::from(unsafe { libc::dup2(fd.as_raw_fd(), number) })).map(drop)
 }
 
-/// A descriptor of a process, which is readable once the process has ended.
+/// Opens a pidfd, which becomes readable when the process exits.
 pub(crate) fn pidfd_open(pid: i32) -> io::Result<OwnedFd> {
     // SAFETY: plain values only.
     let fd = check(unsafe { libc::syscall(libc::SYS_pidfd_open, pid, 0) })?;
@@ -164,7 +160,7 @@ pub(crate) fn pidfd_signal(pidfd: BorrowedFd<'_>, signal: i32) -> io::Result<()>
         .map(drop)
 }
 
-/// Opens `path` below `root` as if `root` were `/`, for every symbolic link too.
+/// Opens `path` as if `root` were `/`, also when resolving symlinks.
 pub(crate) fn open_in_root(root: BorrowedFd<'_>, path: &Path, flags: i32) -> io::Result<OwnedFd> {
     #[repr(C)]
     struct OpenHow {
@@ -180,8 +176,8 @@ pub(crate) fn open_in_root(root: BorrowedFd<'_>, path: &Path, flags: i32) -> io:
         mode: 0,
         resolve: RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS,
     };
-    // A rename or a mount elsewhere on the system makes the kernel ask to try again. Where
-    // much is built or many labs start, that is most of the time for moments.
+    // A concurrent rename or mount anywhere on the system causes EAGAIN. During a build, or while
+    // many labs are starting, that can happen many times in a row.
     for attempt in 0..2000 {
         if attempt >= 32 {
             std::thread::sleep(std::time::Duration::from_millis(1));
@@ -219,12 +215,11 @@ pub(crate) fn inherited(fd: RawFd) -> io::Result<OwnedFd> {
     Ok(unsafe { OwnedFd::from_raw_fd(fd) })
 }
 
-/// The moment a process was started, in clock ticks since boot: with the PID it
-/// names a process for good. `None` if there is no such process or it is a
-/// zombie.
+/// A process's start time in clock ticks since boot, which with the PID identifies it uniquely.
+/// `None` if it doesn't exist or is a zombie.
 pub(crate) fn start_time(pid: i32) -> Option<u64> {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-    // The command's name may hold spaces and parentheses; the last one ends it.
+    // The name may contain spaces and parentheses, so look for the last `)`.
     let rest = &stat[stat.rfind(')')? + 2..];
     let mut fields = rest.split(' ');
     if matches!(fields.next()?, "Z" | "X") {
@@ -234,7 +229,7 @@ pub(crate) fn start_time(pid: i32) -> Option<u64> {
     fields.nth(18)?.parse().ok()
 }
 
-/// Has the kernel raise no error when a peer has closed: writes return EPIPE.
+/// Sets these signals to be ignored.
 pub(crate) fn ignore_signals(signals: &[nix::sys::signal::Signal]) {
     use nix::sys::signal::{SigHandler, signal};
     for &which in signals {
@@ -248,8 +243,8 @@ pub(crate) fn ignore_signals(signals: &[nix::sys::signal::Signal]) {
 pub(crate) fn reset_signals() {
     use nix::sys::signal::{SigHandler, SigSet, Signal, signal};
     for which in Signal::iterator() {
-        // SAFETY: the default action installs no handler of ours. SIGKILL and
-        // SIGSTOP refuse, which is right.
+        // SAFETY: the default action installs no handler of ours. The call fails harmlessly for
+        // SIGKILL and SIGSTOP.
         let _ = unsafe { signal(which, SigHandler::SigDfl) };
     }
     let _ = SigSet::all().thread_unblock();

@@ -1,4 +1,4 @@
-//! How large a terminal is.
+//! Terminal sizes.
 
 use std::os::fd::{AsFd, AsRawFd as _};
 
@@ -7,18 +7,18 @@ use nix::pty::Winsize;
 
 nix::ioctl_read_bad!(get_window, libc::TIOCGWINSZ, Winsize);
 
-/// The columns of the terminal `of`; `None` if it is none or does not say.
+/// The terminal's width; `None` if `of` isn't a terminal or reports no size.
 pub fn columns(of: impl AsFd) -> Option<usize> {
     size(of).map(|(columns, _)| usize::from(columns))
 }
 
-/// The columns and rows of the terminal `of`; `None` if it is none or does not say.
+/// The terminal's columns and rows; `None` if `of` isn't a terminal or reports no size.
 pub fn window_size(of: impl AsFd) -> Option<(usize, usize)> {
     let (columns, rows) = size(of)?;
     (rows > 0).then_some((usize::from(columns), usize::from(rows)))
 }
 
-/// Its columns and rows; `None` if it is no terminal or has no columns.
+/// Like [`window_size`], but allows zero rows.
 pub(crate) fn size(of: impl AsFd) -> Option<(u16, u16)> {
     let mut window = Winsize {
         ws_row: 0,

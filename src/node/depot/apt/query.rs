@@ -1,15 +1,15 @@
-//! What `apt` and `apt-cache` tell of the archive: search, list, show, policy, madison.
+//! The query commands of `apt` and `apt-cache`: search, list, show, policy, madison.
 
 use std::path::Path;
 
 use super::{Asked, FAILED, PACKAGE, VERSION, installed, nothing_else, record};
 use crate::release::machine;
 
-/// The archive's one line in dpkg's lists.
+/// The package's one-line description.
 const SUMMARY: &str = "etcd client binaries";
 const ARCHIVE: &str = "file:/usr/local/lib/kubedrill lab/main";
 
-/// Prints the answer; apt's exit status. `cache`: by `apt-cache`, whose answers are plainer.
+/// Runs a query and returns the exit status. `cache` selects the terser output of `apt-cache`.
 pub fn answer(verb: &str, cache: bool, asked: &Asked, root: &Path) -> u8 {
     let names = &asked.names;
     let known = |name: &&String| package_of(name) == PACKAGE;
@@ -19,7 +19,7 @@ pub fn answer(verb: &str, cache: bool, asked: &Asked, root: &Path) -> u8 {
             println!("Listing... Done");
             let there = installed(root);
             let fits = |name: &String| glob(name, PACKAGE);
-            // There is one version, so that nothing is out of date.
+            // There is only one version, so nothing is ever upgradable.
             if (names.is_empty() || names.iter().any(fits))
                 && (there || !asked.installed_only)
                 && !asked.upgradable_only
@@ -49,7 +49,7 @@ pub fn answer(verb: &str, cache: bool, asked: &Asked, root: &Path) -> u8 {
     for name in &unknown {
         eprintln!("N: Unable to locate package {}", package_of(name));
     }
-    // Only what shows a record is wrong about a package without one.
+    // Only `show` fails for an unknown package.
     let failed = verb == "show" && !printed;
     if failed {
         eprintln!("E: No packages found");
@@ -60,7 +60,7 @@ pub fn answer(verb: &str, cache: bool, asked: &Asked, root: &Path) -> u8 {
     if failed { FAILED } else { 0 }
 }
 
-/// `name=version`, `name:arch` and `name/release` are about `name`.
+/// The `name` in `name=version`, `name:arch` or `name/release`.
 fn package_of(word: &str) -> &str {
     let end = word.find(['=', ':', '/']).unwrap_or(word.len());
     &word[..end]
@@ -84,8 +84,8 @@ fn search(cache: bool, asked: &Asked, root: &Path) -> u8 {
     0
 }
 
-/// Whether a pattern is in the name or in what is said of the package. Of regular expressions
-/// the anchors alone are understood: with one package there is little to narrow down.
+/// Whether a pattern matches the package's name or description. The only regular expression syntax
+/// supported is `^` and `$`, which is enough for one package.
 fn found(pattern: &str, names_only: bool) -> bool {
     let pattern = pattern.to_lowercase();
     let wanted = pattern.trim_start_matches('^').trim_end_matches('$');
@@ -98,7 +98,7 @@ fn found(pattern: &str, names_only: bool) -> bool {
         || (!names_only && fits(&format!("{SUMMARY}\n the lab's own etcdctl and etcdutl")))
 }
 
-/// A shell's pattern with `*`, as `apt list` takes it.
+/// Matches a glob with `*`, as `apt list` does.
 fn glob(pattern: &str, name: &str) -> bool {
     match pattern.split_once('*') {
         None => pattern == name,
@@ -111,7 +111,7 @@ fn glob(pattern: &str, name: &str) -> bool {
     }
 }
 
-/// As `apt list` and `apt search` name the package.
+/// The package's line in `apt list` and `apt search`.
 fn line(root: &Path) -> String {
     let state = if installed(root) { " [installed]" } else { "" };
     format!("{PACKAGE}/lab {VERSION} {}{state}", machine())

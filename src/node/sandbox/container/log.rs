@@ -1,13 +1,12 @@
-//! The CRI's log format: `2026-01-15T01:08:36.065703123Z stdout F text`, one
-//! line a line of output (kubernetes, docs of the kubelet's CRI logging, and
-//! pkg/kubelet/kuberuntime/logs/logs.go).
+//! The CRI log format, with one record per line of output: `2026-01-15T01:08:36.065703123Z stdout F
+//! text`. Source: the kubelet's CRI logging docs and `pkg/kubelet/kuberuntime/logs/logs.go`.
 
 use std::io::Write;
 
 /// A longer line is written in parts, each but the last tagged `P`.
 const LONGEST: usize = 16 * 1024;
 
-/// One stream's lines on their way into a log.
+/// Splits one output stream into log records.
 pub(super) struct Lines {
     stream: &'static str,
     pending: Vec<u8>,
@@ -22,7 +21,7 @@ impl Lines {
         }
     }
 
-    /// Writes what is complete of the output so far and keeps the rest.
+    /// Logs all complete lines and buffers the rest.
     pub(super) fn push(&mut self, output: &[u8], log: &mut impl Write) {
         let mut out = Vec::with_capacity(output.len() + 64);
         let time = now();
@@ -45,7 +44,7 @@ impl Lines {
         let _ = log.write_all(&out);
     }
 
-    /// Writes a last line that has no end.
+    /// Logs a final unterminated line.
     pub(super) fn finish(&mut self, log: &mut impl Write) {
         if !self.pending.is_empty() {
             let mut out = Vec::new();

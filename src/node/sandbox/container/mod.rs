@@ -1,10 +1,9 @@
-//! Processes in mount (and PID) namespaces of their own within a node: what a
-//! container runtime gives to a kubelet. Used from inside of a node.
+//! A minimal container runtime for the kubelet: runs processes in their own mount and PID
+//! namespaces. Used from inside a node.
 //!
-//! A container is watched by a small process of its own (a *shim*) which writes
-//! its log and its exit status. It outlives the process that started the
-//! container, as with a real runtime: a restarted kubelet finds its containers
-//! with [`list`] and goes on with [`Container::open`].
+//! Each container has a *shim*, a small process that records its log and exit status. As with a
+//! real runtime, the shim outlives its caller, so a restarted kubelet can find its containers with
+//! [`list`] and adopt them with [`Container::open`].
 
 mod log;
 mod root;
@@ -32,7 +31,7 @@ use shim::Report;
 
 pub(crate) use shim::run as run_shim;
 
-/// What to run and what it shall see.
+/// A container's program, environment and file system.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ContainerSpec {
@@ -40,21 +39,20 @@ pub struct ContainerSpec {
     pub id: String,
     /// The program, looked up in the container's PATH, and its arguments.
     pub argv: Vec<String>,
-    /// The whole environment, apart from PATH and HOSTNAME if they are missing.
+    /// The environment. PATH, HOSTNAME and HOME are added if they are missing.
     pub env: Vec<(String, String)>,
-    /// The working directory; `/` if empty. Made if absent.
+    /// The working directory, created if necessary; empty means `/`.
     pub cwd: PathBuf,
-    /// What of the node it sees besides its own root, in this order.
+    /// Paths on the node to mount into the container, in this order.
     pub binds: Vec<Bind>,
-    /// Names in its `/usr/local/bin` that are kubedrill's applets (or the
-    /// foreign binaries of the same names that the node was given).
+    /// The applets to link in its `/usr/local/bin`. The node's replacement binaries take
+    /// precedence.
     pub applets: Vec<String>,
-    /// Further files of its own, such as `/etc/hosts` or a mounted Secret.
+    /// Additional files, such as `/etc/hosts` or a mounted Secret.
     pub files: Vec<File>,
-    /// The log, in the CRI's format (`2026-01-15T01:08:36.065703123Z stdout F text`),
-    /// appended to. Its directory must exist. No log if empty.
+    /// The file to append the log to, in CRI format. Its directory must exist. Empty means no log.
     pub log: PathBuf,
-    /// The user and group that it runs as; 0 is the node's root.
+    /// The user to run as; 0 is the node's root.
     pub uid: u32,
     /// The group.
     pub gid: u32,
@@ -68,13 +66,12 @@ pub struct ContainerSpec {
     pub read_only_root: bool,
 }
 
-/// A directory or file of the node in a container.
+/// A bind mount from the node into a container.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Bind {
-    /// The absolute path in the node. It must exist: checks of a hostPath's
-    /// `type` are the kubelet's.
+    /// The absolute path on the node, which must exist. The kubelet checks a hostPath's `type`.
     pub host_path: PathBuf,
-    /// The absolute path in the container. Made if absent.
+    /// The absolute path in the container, created if necessary.
     pub mount_path: PathBuf,
     /// Whether the container may only read it.
     pub read_only: bool,
@@ -98,7 +95,7 @@ pub struct Container {
     running: Running,
 }
 
-/// The processes of a container, as the node numbers them.
+/// A container's processes, with their PIDs on the node.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 struct Running {
     shim: Option<Process>,
@@ -117,7 +114,7 @@ impl Files {
         let plain = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.');
         if id.is_empty() || id.len() > 128 || !id.bytes().all(plain) || id.starts_with('.') {
             return Err(Error::Spec(format!(
-                "{id:?} is no id for a container: letters, digits, hyphens, dots"
+                "invalid container id {id:?}: expected letters, digits, `-`, `_` and `.`"
             )));
         }
         Ok(Files {
@@ -172,22 +169,21 @@ impl Files {
 }
 
 impl Container {
-    /// Starts a container; returns when its program was executed. Takes some
-    /// milliseconds and blocks. May be called with threads running.
+    /// Starts a container, and blocks for a few milliseconds until its program has been executed.
+    /// Safe to call from a multithreaded process.
     ///
     /// # Errors
-    /// [`Error::Exec`] when the program cannot be executed; otherwise what could
-    /// not be mounted. Nothing is left of a container that did not start, but
-    /// its log.
+    /// [`Error::Exec`] if the program can't be executed; otherwise the setup step that failed. A
+    /// failed start leaves nothing behind except the log.
     pub fn start(spec: &ContainerSpec) -> Result<Container> {
         let files = Files::of(&spec.id)?;
         if spec.argv.is_empty() {
             return Err(Error::Spec(format!("container {} has no command", spec.id)));
         }
-        fs::create_dir_all(state_dir()).context("make the directory of containers")?;
+        fs::create_dir_all(state_dir()).context("create the containers' state directory")?;
         fs::create_dir(&files.dir)
             .and_then(|()| fs::create_dir(files.root()))
-            .with_context(|| format!("make the state of container {}", spec.id))?;
+            .with_context(|| format!("create the state of container {}", spec.id))?;
         let outcome = files
             .write("spec.json", spec)
             .and_then(|()| launch(&spec.id));
@@ -200,14 +196,14 @@ impl Container {
         }
     }
 
-    /// A container that another process of the node has started.
+    /// Opens a container that another process on the node started.
     pub fn open(id: &str) -> Result<Container> {
         let files = Files::of(id)?;
         let running = files.running()?;
         Ok(Container { files, running })
     }
 
-    /// The id of the specification.
+    /// The container's id.
     pub fn id(&self) -> &str {
         &self.files.id
     }
@@ -217,7 +213,7 @@ impl Container {
         self.files.spec()
     }
 
-    /// Its first process, as the node numbers it. `None` once it has ended.
+    /// The PID of its main process on the node; `None` once it has exited.
     pub fn pid(&self) -> Option<i32> {
         self.running
             .init
@@ -233,7 +229,7 @@ impl Container {
         if self.running.shim.is_some_and(Process::is_alive) {
             return Ok(None);
         }
-        // The shim writes before it ends: look again before taking it for killed.
+        // The shim writes the status before it exits. Check again before assuming it was killed.
         Ok(Some(self.files.exited()?.unwrap_or_else(|| Exited {
             code: 137,
             signal: Some(libc::SIGKILL),
@@ -241,8 +237,7 @@ impl Container {
         })))
     }
 
-    /// Waits for its end. Needs a tokio runtime with IO; may be dropped and
-    /// called again.
+    /// Waits for the container to exit. Requires a tokio runtime with IO enabled. Cancel safe.
     pub async fn wait(&self) -> Result<Exited> {
         loop {
             if let Some(exited) = self.try_wait()? {
@@ -263,8 +258,8 @@ impl Container {
         }
     }
 
-    /// Sends a signal to its first process; one that ended gets none. All
-    /// processes end with the first one, unless they share the node's PIDs.
+    /// Signals the main process, unless it has exited. When that process dies, so do all others in
+    /// the container, except with `host_pid`.
     pub fn signal(&self, signal: i32) -> Result<()> {
         let Some(init) = self.running.init else {
             return Ok(());
@@ -272,7 +267,7 @@ impl Container {
         let Ok(pidfd) = sys::pidfd_open(init.pid) else {
             return Ok(());
         };
-        // The number may have a new owner; the descriptor cannot change it.
+        // The PID may have been reused. Checking after opening the pidfd avoids a race.
         if !init.is_alive() {
             return Ok(());
         }
@@ -284,9 +279,9 @@ impl Container {
         }
     }
 
-    /// Whether its first process would take notice of a signal now. As process 1 of its PID
-    /// namespace it gets none for which it has no handler (pid_namespaces(7)), and it has none
-    /// in its first milliseconds. True once it has ended.
+    /// Whether the main process would receive `signal` now. PID 1 of a namespace ignores signals
+    /// that it has no handler for (pid_namespaces(7)), and it takes a few milliseconds to install
+    /// one. True once the process has exited.
     pub fn hears(&self, signal: i32) -> bool {
         let status = self
             .running
@@ -296,17 +291,16 @@ impl Container {
         status.is_none_or(|status| is_heard(&status, signal))
     }
 
-    /// A command that runs `exec` in the container, with the container's
-    /// environment and user. Streams and exit status as with
-    /// [`crate::Fabric::command`]. With `exec.tty` and a standard input that is
-    /// no terminal, use [`Container::exec_with_window`] to pass on window sizes.
+    /// A command that runs `exec` in the container, with the container's environment and user.
+    /// Streams and exit status work as for [`crate::Fabric::command`]. If `exec.tty` is set and
+    /// standard input isn't a terminal, use [`Container::exec_with_window`] to set the size.
     pub fn exec(&self, exec: &Exec) -> Result<Command> {
         self.exec_request(exec, None)
     }
 
-    /// As [`Container::exec`] on a terminal, with a handle that sets its size.
+    /// Like [`Container::exec`] with a terminal, and also returns a handle to resize it.
     pub fn exec_with_window(&self, exec: &Exec) -> Result<(Command, Window)> {
-        let (ours, theirs) = UnixStream::pair().context("make a socket")?;
+        let (ours, theirs) = UnixStream::pair().context("create a socket")?;
         let exec = Exec {
             tty: true,
             ..exec.clone()
@@ -342,8 +336,8 @@ impl Container {
         )
     }
 
-    /// Forgets a container: its state is removed, its log stays. Kills it if it
-    /// still runs; blocks until it has ended, for some milliseconds.
+    /// Deletes the container's state but keeps its log. If it is still running, kills it and blocks
+    /// until it has exited.
     pub fn remove(self) -> Result<()> {
         self.signal(libc::SIGKILL)?;
         if let Some(shim) = self.running.shim
@@ -362,8 +356,8 @@ impl Container {
     }
 }
 
-/// What the kernel tells of a process in `/proc/PID/status`: a signal that is blocked waits
-/// until it is looked at, one that is caught is heard at once (proc_pid_status(5)).
+/// Whether a signal would reach the process with this `/proc/PID/status`. PID 1 receives only
+/// signals that it catches or blocks (proc_pid_status(5)).
 fn is_heard(status: &str, signal: i32) -> bool {
     let field = |name: &str| {
         let line = status.lines().find_map(|line| line.strip_prefix(name));
@@ -376,8 +370,7 @@ fn is_heard(status: &str, signal: i32) -> bool {
 }
 
 fn watch(pidfd: OwnedFd) -> io::Result<AsyncFd<OwnedFd>> {
-    // SAFETY: the descriptor stays open and the same for as long as it is
-    // registered, because what registers it owns it.
+    // SAFETY: the `AsyncFd` owns the descriptor, so it stays open and unchanged while registered.
     let watched = unsafe { AsyncFd::register_with_interest(pidfd, Interest::READABLE) };
     Ok(watched?)
 }
@@ -412,7 +405,7 @@ pub struct Window {
 }
 
 impl Window {
-    /// Tells the terminal its new size. An ended command is no error.
+    /// Resizes the terminal. Does nothing if the command has exited.
     pub fn resize(&self, columns: u16, rows: u16) {
         let mut bytes = [0; 4];
         bytes[..2].copy_from_slice(&rows.to_ne_bytes());
@@ -436,7 +429,7 @@ pub fn list() -> Result<Vec<String>> {
     Ok(ids)
 }
 
-/// Where the state of containers is kept within a node. It ends with the boot.
+/// The containers' state directory on a node. It doesn't survive a reboot.
 pub fn state_dir() -> &'static Path {
     Path::new("/run/kubedrill/containers")
 }

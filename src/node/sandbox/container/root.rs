@@ -1,5 +1,4 @@
-//! What a container sees: a root in memory, the node's `/usr` to read, and what
-//! was bound in.
+//! A container's file system: a tmpfs root, the node's `/usr` read-only, and its bind mounts.
 
 use std::fs;
 use std::os::fd::OwnedFd;
@@ -31,12 +30,12 @@ const ETC: [&str; 12] = [
 
 const DEVICES: [&str; 6] = ["null", "zero", "full", "random", "urandom", "tty"];
 
-/// Builds the root at `root`, an empty directory, and makes it this process's.
-/// Runs in the container's namespaces as root of the node.
+/// Builds the file system in the empty directory `root` and pivots into it. Runs in the container's
+/// namespaces as the node's root user.
 pub(super) fn enter(spec: &ContainerSpec, root: &Path) -> Result<()> {
     let private = MsFlags::MS_REC | MsFlags::MS_PRIVATE;
     mount(None::<&str>, "/", None::<&str>, private, None::<&str>)
-        .context("keep mounts to the container")?;
+        .context("make the container's mounts private")?;
     let sources = spec
         .binds
         .iter()
@@ -78,14 +77,14 @@ pub(super) fn enter(spec: &ContainerSpec, root: &Path) -> Result<()> {
     drop(sources);
     chdir(root).context("enter the container's root")?;
     pivot_root(".", ".").context("change to the container's root")?;
-    umount2(".", MntFlags::MNT_DETACH).context("leave the node's tree")?;
+    umount2(".", MntFlags::MNT_DETACH).context("detach the node's file system")?;
     chdir("/").context("enter the container's root")?;
     for file in &spec.files {
         node::put(file)?;
     }
     if !spec.cwd.as_os_str().is_empty() {
         fs::create_dir_all(&spec.cwd)
-            .with_context(|| format!("make the working directory {}", spec.cwd.display()))?;
+            .with_context(|| format!("create the working directory {}", spec.cwd.display()))?;
     }
     if spec.read_only_root {
         remount_bind(Path::new("/"), libc::MS_RDONLY)?;
@@ -131,8 +130,8 @@ fn usr(spec: &ContainerSpec, root: &Path) -> Result<()> {
     bind(Path::new("/usr"), &usr, true)?;
     let bin = usr.join("local/bin");
     if !bin.is_dir() {
-        // Only a learner who has removed it gets here.
-        fs::create_dir_all(&bin).context("make the container's /usr/local/bin")?;
+        // This happens only if the student deleted it.
+        fs::create_dir_all(&bin).context("create the container's /usr/local/bin")?;
     }
     remount_bind(&usr, libc::MS_RDONLY)?;
     new(
@@ -152,7 +151,7 @@ fn etc(root: &Path) -> Result<()> {
     let node = Path::new("/etc");
     let own = root.join("etc");
     for name in ETC {
-        // What the node lacks, the container lacks.
+        // Skip files that the node doesn't have.
         let _ = fs::copy(node.join(name), own.join(name));
     }
     for name in ["alternatives", "ld.so.conf.d"] {
@@ -171,7 +170,7 @@ fn dev(spec: &ContainerSpec, root: &Path) -> Result<()> {
     for name in DEVICES {
         let source = Path::new("/dev").join(name);
         if source.exists() {
-            fs::File::create(own.join(name)).with_context(|| format!("make /dev/{name}"))?;
+            fs::File::create(own.join(name)).with_context(|| format!("create /dev/{name}"))?;
             bind(&source, &own.join(name), false)?;
         }
     }
@@ -194,7 +193,7 @@ fn dev(spec: &ContainerSpec, root: &Path) -> Result<()> {
         ("stdout", "/proc/self/fd/1"),
         ("stderr", "/proc/self/fd/2"),
     ] {
-        symlink(target, own.join(link)).context("make a link in /dev")?;
+        symlink(target, own.join(link)).context("create a link in /dev")?;
     }
     Ok(())
 }

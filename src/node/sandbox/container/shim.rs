@@ -1,6 +1,5 @@
-//! The process that watches one container: `sandbox-container ID`. It starts the
-//! container's first process, writes its log and its end, and lives on when the
-//! one who has started it does not.
+//! The shim, `sandbox-container ID`: starts one container and records its log and exit status. It
+//! outlives its caller.
 
 use std::ffi::OsString;
 use std::fs;
@@ -26,7 +25,7 @@ use crate::error::{Context as _, Error, Result};
 use crate::fabric::Process;
 use crate::sys;
 
-/// How a start went, told by the shim.
+/// The shim's report on starting the container.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum Report {
     /// The program runs.
@@ -37,11 +36,11 @@ pub(super) enum Report {
     Failed(String),
 }
 
-/// The applet `sandbox-container`. Forks the shim, waits for its report and
-/// prints that, so that the shim is nobody's child but init's.
+/// The applet `sandbox-container`. Forks the shim, prints its report and exits, so that init adopts
+/// the shim.
 pub(crate) fn run(args: &[OsString]) -> ExitCode {
     let Some(id) = args.get(1).and_then(|id| id.to_str()) else {
-        eprintln!("sandbox-container is started by kubedrill, not by hand");
+        eprintln!("sandbox-container is an internal command of kubedrill");
         return ExitCode::FAILURE;
     };
     match launch(id) {
@@ -57,7 +56,7 @@ pub(crate) fn run(args: &[OsString]) -> ExitCode {
 }
 
 fn launch(id: &str) -> Result<String> {
-    let (ours, theirs) = pipe2(OFlag::O_CLOEXEC).context("make a pipe")?;
+    let (ours, theirs) = pipe2(OFlag::O_CLOEXEC).context("create a pipe")?;
     if sys::fork_into(CloneFlags::empty())
         .context("fork")?
         .is_none()
@@ -83,7 +82,7 @@ fn launch(id: &str) -> Result<String> {
     let mut report = String::new();
     fs::File::from(ours)
         .read_to_string(&mut report)
-        .context("hear from the container's shim")?;
+        .context("read from the container's shim")?;
     if report.is_empty() {
         return Err(Error::Child("the container's shim died".to_owned()));
     }
@@ -127,11 +126,11 @@ impl Shim {
             Signal::SIGTERM,
             Signal::SIGPIPE,
         ]);
-        let pipe = || pipe2(OFlag::O_CLOEXEC).context("make a pipe");
+        let pipe = || pipe2(OFlag::O_CLOEXEC).context("create a pipe");
         let (out, their_out) = pipe()?;
         let (err, their_err) = pipe()?;
         let (status, their_status) = pipe()?;
-        let Some(pid) = sys::fork_into(namespaces(&spec)).context("make the container")? else {
+        let Some(pid) = sys::fork_into(namespaces(&spec)).context("create the container")? else {
             drop((out, err, status));
             let failure = become_container(&spec, &files, &their_out, &their_err);
             let _ = fs::File::from(their_status).write_all(failure.as_bytes());
@@ -164,7 +163,7 @@ impl Shim {
         })
     }
 
-    /// Writes the log until the container has ended, then how it ended.
+    /// Logs output until the container exits, then records its exit status.
     fn watch(mut self) {
         let exited = loop {
             if let Ok(status) = waitpid(self.child, Some(WaitPidFlag::WNOHANG))
@@ -182,8 +181,7 @@ impl Shim {
             }
             self.wait_and_pump(PollTimeout::NONE);
         };
-        // What is still in the pipes; processes of a shared PID namespace may
-        // hold them open for ever.
+        // Drain the pipes without waiting: with `host_pid`, other processes may keep them open.
         while self.wait_and_pump(PollTimeout::ZERO) {}
         if let Some(log) = &mut self.log {
             for (_, lines) in &mut self.outputs {
@@ -193,7 +191,7 @@ impl Shim {
         let _ = self.files.write_exited(&exited);
     }
 
-    /// Moves output into the log; whether there was any.
+    /// Copies output to the log. Returns whether there was any.
     fn wait_and_pump(&mut self, limit: PollTimeout) -> bool {
         let mut fds = vec![PollFd::new(self.signals.as_fd(), PollFlags::POLLIN)];
         fds.extend(
@@ -253,8 +251,7 @@ fn namespaces(spec: &ContainerSpec) -> CloneFlags {
     flags
 }
 
-/// The life of the container's first process up to its program. Returns what
-/// went wrong.
+/// Sets up the container in the forked child and executes its program. Returns only on failure.
 fn become_container(spec: &ContainerSpec, files: &Files, out: &OwnedFd, err: &OwnedFd) -> String {
     let prepare = || -> Result<enter::Plan> {
         let _ = nix::unistd::setsid();
@@ -298,7 +295,7 @@ fn parse_failure(spec: &ContainerSpec, text: &str) -> Error {
 }
 
 impl ContainerSpec {
-    /// The environment with what every container has.
+    /// The environment, with defaults for PATH, HOSTNAME and HOME.
     pub(super) fn environment(&self) -> Vec<(String, String)> {
         let mut env = self.env.clone();
         let mut missing = |name: &str, value: String| {

@@ -1,6 +1,5 @@
-//! Entering what runs already: a node, a container, or only the fabric's
-//! network. `sandbox-enter`, which kubedrill executes itself as, because only a
-//! process without threads may enter a user namespace.
+//! `sandbox-enter`: runs a command in a node, in a container, or in the fabric's network. kubedrill
+//! re-executes itself for this, because only a single-threaded process can enter a user namespace.
 
 mod relay;
 mod user;
@@ -26,11 +25,11 @@ use crate::sys;
 pub(crate) use relay::{RawMode, wait_status, window_size};
 pub(crate) use user::User;
 
-/// The PATH of a login in a node and of a container.
+/// The default PATH on nodes and in containers.
 pub(crate) const DEFAULT_PATH: &str =
     "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-/// Where a command shall run.
+/// Where to run a command.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Target {
     /// In a node, from the host.
@@ -53,7 +52,7 @@ pub(crate) enum Target {
     Here,
 }
 
-/// What `sandbox-enter exec` is told, as JSON.
+/// The JSON argument of `sandbox-enter exec`.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Request {
     pub(crate) target: Target,
@@ -63,10 +62,9 @@ pub(crate) struct Request {
     pub(crate) window: Option<i32>,
 }
 
-/// Takes on user and group 0 of the user namespace of the moment, and no others.
+/// Switches to UID and GID 0 of the current user namespace, without supplementary groups.
 pub(crate) fn become_root() -> io::Result<()> {
-    // Where a single group is mapped the kernel forbids to change the list, and
-    // there is nothing to win by it.
+    // The kernel forbids this if only one group is mapped, but then it doesn't matter.
     let _ = nix::unistd::setgroups(&[]);
     let (uid, gid) = (Uid::from_raw(0), Gid::from_raw(0));
     nix::unistd::setresgid(gid, gid, gid)?;
@@ -85,7 +83,7 @@ pub(crate) fn run(args: &[OsString]) -> ExitCode {
         Some("exec") => exec_request(&args[2..]),
         Some("sshd") => crate::ssh::serve(),
         _ => {
-            eprintln!("sandbox-enter is started by kubedrill, not by hand");
+            eprintln!("sandbox-enter is an internal command of kubedrill");
             return ExitCode::FAILURE;
         }
     };
@@ -110,12 +108,12 @@ fn enter(fd: &OwnedFd, kind: CloneFlags, name: &str) -> Result<()> {
 }
 
 fn gone() -> Error {
-    Error::Child("what was to be entered has ended".to_owned())
+    Error::Child("the node or container is no longer running".to_owned())
 }
 
 /// `network JSON PROGRAM [ARGUMENT…]`: the fabric's network, the host's files.
 fn enter_network(args: &[OsString]) -> Result<u8> {
-    let usage = || Error::Child("sandbox-enter network lacks arguments".to_owned());
+    let usage = || Error::Child("sandbox-enter network: missing arguments".to_owned());
     let inside = args
         .first()
         .and_then(|json| json.to_str())
@@ -126,8 +124,7 @@ fn enter_network(args: &[OsString]) -> Result<u8> {
     if !inside.is_alive() {
         return Err(gone());
     }
-    // Real root has all rights as it is, and would lose them over the host's
-    // files by entering.
+    // Real root needs no extra privileges, and entering would cost it access to the host's files.
     if !nix::unistd::geteuid().is_root() {
         enter(&user, CloneFlags::CLONE_NEWUSER, "user")?;
     }
@@ -146,10 +143,10 @@ fn enter_network(args: &[OsString]) -> Result<u8> {
 fn exec_request(args: &[OsString]) -> Result<u8> {
     let json = args.first().map(|json| json.as_bytes()).unwrap_or_default();
     let request: Request = serde_json::from_slice(json).context("read the request")?;
-    // What is entered may not look into this process, which can reach the host.
-    sys::set_dumpable(false).context("hide from what is entered")?;
+    // This process can reach the host, so processes in the target must not be able to trace it.
+    sys::set_dumpable(false).context("clear the dumpable flag")?;
     let window = match request.window {
-        Some(fd) => Some(sys::inherited(fd).context("take the window's socket")?),
+        Some(fd) => Some(sys::inherited(fd).context("inherit the window size socket")?),
         None => None,
     };
     enter_target(&request.target)?;
@@ -174,9 +171,9 @@ fn enter_target(target: &Target) -> Result<()> {
                 enter(&fd?, flag_of(kind), kind)?;
             }
             become_root().context("become root of the node")?;
-            // Possession comes with the keyring, whatever the namespace.
+            // Namespaces don't isolate the keys in a session keyring.
             sys::leave_keyring().context("leave the host's keyring")?;
-            sys::set_dumpable(false).context("hide from the node")
+            sys::set_dumpable(false).context("clear the dumpable flag")
         }
         Target::Container { pid, .. } => {
             let kinds = ["pid", "ipc", "uts", "mnt"];
@@ -204,17 +201,17 @@ fn flag_of(kind: &str) -> CloneFlags {
     }
 }
 
-/// A process that is about to be executed, with everything looked up.
+/// A fully resolved command, ready to execute.
 pub(crate) struct Plan {
     pub(crate) argv: Vec<String>,
     pub(crate) env: Vec<(String, String)>,
     pub(crate) cwd: PathBuf,
-    /// Where to go when there is no such directory.
+    /// Whether to fall back to `/` if `cwd` can't be entered.
     pub(crate) cwd_or_root: bool,
     pub(crate) user: User,
-    /// Whether it is killed when the process that has forked it ends.
+    /// Whether the process is killed when its parent dies.
     pub(crate) tied: bool,
-    /// The program, if that is not the first word.
+    /// The program to execute, if it differs from `argv[0]`.
     pub(crate) program: Option<String>,
 }
 
@@ -249,8 +246,8 @@ fn plan(request: &Request) -> Result<Plan> {
     })
 }
 
-/// Becomes the planned program as the planned user. Returns only what went
-/// wrong, as (exit status, text).
+/// Switches user and executes the program. Returns only on failure, with an exit status and a
+/// message.
 pub(crate) fn execute(plan: &Plan) -> (u8, String) {
     if let Err(error) = change_directory(plan) {
         return (126, error);
@@ -258,7 +255,7 @@ pub(crate) fn execute(plan: &Plan) -> (u8, String) {
     if let Err(error) = plan.user.become_it() {
         return (126, error.to_string());
     }
-    // After the change of user, which makes the kernel forget it.
+    // This must follow the change of user, which clears the parent-death signal.
     if plan.tied
         && let Err(error) = sys::die_with_parent()
     {
@@ -284,7 +281,7 @@ fn change_directory(plan: &Plan) -> std::result::Result<(), String> {
     }
 }
 
-/// As [`execute`], by the user that this process is already.
+/// Like [`execute`], without switching user.
 pub(crate) fn execute_as_is(plan: &Plan) -> (u8, String) {
     if let Err(error) = change_directory(plan) {
         return (126, error);
@@ -301,7 +298,7 @@ pub(crate) fn execute_as_is(plan: &Plan) -> (u8, String) {
     )
 }
 
-/// The kernel's reason as Go programs write it.
+/// An errno's description in lower case, as Go prints it.
 fn lower(error: nix::errno::Errno) -> String {
     error.desc().to_lowercase()
 }
@@ -315,14 +312,17 @@ fn exec_path(name: &str, argv: &[String], env: &[(String, String)]) -> (u8, Stri
         .map(|word| c_string(word.as_bytes()))
         .collect::<Result<Vec<_>, _>>()
     else {
-        return (126, "an argument holds a NUL byte".to_owned());
+        return (126, "an argument contains a NUL byte".to_owned());
     };
     let Ok(variables) = env
         .iter()
         .map(|(name, value)| c_string(format!("{name}={value}").as_bytes()))
         .collect::<Result<Vec<_>, _>>()
     else {
-        return (126, "an environment variable holds a NUL byte".to_owned());
+        return (
+            126,
+            "an environment variable contains a NUL byte".to_owned(),
+        );
     };
     let path = env
         .iter()

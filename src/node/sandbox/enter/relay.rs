@@ -1,5 +1,5 @@
-//! The last step of entering: fork, run, pass on signals and, on a terminal of
-//! the node, what is typed and printed.
+//! Runs the command once its namespaces are entered: forks, forwards signals, and relays input and
+//! output if it has a pseudo-terminal.
 
 use std::fs;
 use std::io::{self, Read as _, Write as _};
@@ -22,7 +22,7 @@ use crate::sys;
 nix::ioctl_write_int_bad!(set_controlling_terminal, libc::TIOCSCTTY);
 nix::ioctl_write_ptr_bad!(set_window, libc::TIOCSWINSZ, Winsize);
 
-/// Signals that the process in the node gets in this one's place.
+/// The signals to forward to the child.
 const PASSED: [Signal; 6] = [
     Signal::SIGTERM,
     Signal::SIGINT,
@@ -32,7 +32,7 @@ const PASSED: [Signal; 6] = [
     Signal::SIGUSR2,
 ];
 
-/// A terminal made in the mount namespace of the moment.
+/// A pseudo-terminal in the current mount namespace.
 struct Terminal {
     master: OwnedFd,
     slave: OwnedFd,
@@ -41,7 +41,7 @@ struct Terminal {
 impl Terminal {
     fn open() -> Result<Terminal> {
         use nix::fcntl::OFlag;
-        let what = "make a terminal";
+        let what = "create a terminal";
         let flags = OFlag::O_RDWR | OFlag::O_NOCTTY | OFlag::O_CLOEXEC;
         let master = posix_openpt(flags).context(what)?;
         grantpt(&master).context(what)?;
@@ -62,8 +62,7 @@ pub(super) fn run(plan: &Plan, tty: bool, window: Option<OwnedFd>) -> Result<u8>
     if let Some(terminal) = &terminal {
         let _ = std::os::unix::fs::fchown(&terminal.slave, Some(plan.user.uid), None);
         copy_window(terminal.master.as_fd());
-        // A size that has arrived is the terminal's from the start: who is told of it once the
-        // program runs takes it for a change.
+        // Apply a pending size before the program starts; later it would look like a resize.
         let mut arrived = window
             .as_ref()
             .map(|window| [PollFd::new(window.as_fd(), PollFlags::POLLIN)]);
@@ -84,7 +83,7 @@ pub(super) fn run(plan: &Plan, tty: bool, window: Option<OwnedFd>) -> Result<u8>
     let Some(pid) = sys::fork_into(CloneFlags::empty()).context("fork")? else {
         let (status, text) = child(plan, terminal);
         let _ = writeln!(io::stderr(), "{text}");
-        // No destructors of the parent's things in the child.
+        // Don't run the parent's destructors in the child.
         std::process::exit(i32::from(status));
     };
     let signals = SignalFd::with_flags(&mask, SfdFlags::SFD_CLOEXEC | SfdFlags::SFD_NONBLOCK)
@@ -108,14 +107,16 @@ pub(super) fn run(plan: &Plan, tty: bool, window: Option<OwnedFd>) -> Result<u8>
 }
 
 fn child(plan: &Plan, terminal: Option<Terminal>) -> (u8, String) {
-    // A session of its own: what runs here cannot type into the caller's
-    // terminal.
+    // A new session keeps the child from injecting input into the caller's terminal.
     let _ = nix::unistd::setsid();
     if let Some(terminal) = terminal {
         drop(terminal.master);
         // SAFETY: the descriptor is an open terminal; the argument is an int.
         if let Err(error) = unsafe { set_controlling_terminal(terminal.slave.as_raw_fd(), 0) } {
-            return (126, format!("could not take the terminal: {error}"));
+            return (
+                126,
+                format!("could not set the controlling terminal: {error}"),
+            );
         }
         let moved = nix::unistd::dup2_stdin(&terminal.slave)
             .and_then(|()| nix::unistd::dup2_stdout(&terminal.slave))
@@ -127,7 +128,7 @@ fn child(plan: &Plan, terminal: Option<Terminal>) -> (u8, String) {
     super::execute(plan)
 }
 
-/// Gives the terminal of the node the size of the caller's, if that is one.
+/// Copies the size of the caller's terminal, if it has one, to the pseudo-terminal.
 fn copy_window(master: BorrowedFd<'_>) {
     let Some((ws_col, ws_row)) = window_size() else {
         return;
@@ -138,20 +139,20 @@ fn copy_window(master: BorrowedFd<'_>) {
         ws_xpixel: 0,
         ws_ypixel: 0,
     };
-    // SAFETY: `size` outlives the call, which reads exactly it.
+    // SAFETY: `size` outlives the call, which only reads it.
     let _ = unsafe { set_window(master.as_raw_fd(), &raw const size) };
 }
 
-/// Columns and rows of standard input, if it is a terminal that has any.
+/// The columns and rows of standard input; `None` unless it is a terminal with a size.
 pub(crate) fn window_size() -> Option<(u16, u16)> {
     crate::window::size(std::io::stdin())
 }
 
-/// The caller's terminal, which passes every key on while this lives.
+/// Keeps the caller's terminal in raw mode until dropped.
 pub(crate) struct RawMode(Termios);
 
 impl RawMode {
-    /// Makes standard input raw; `None` if it is no terminal.
+    /// Puts standard input in raw mode; `None` if it isn't a terminal.
     pub(crate) fn enter() -> Option<RawMode> {
         let before = tcgetattr(io::stdin()).ok()?;
         let mut raw = before.clone();
@@ -167,7 +168,7 @@ impl Drop for RawMode {
     }
 }
 
-/// A shell's number for the end of a process; `None` while it lives.
+/// The exit status as a shell reports it (128+N for signal N); `None` if still running.
 pub(crate) fn wait_status(status: WaitStatus) -> Option<u8> {
     match status {
         WaitStatus::Exited(_, status) => Some(status as u8),
@@ -279,14 +280,14 @@ impl Relay {
             }
             Err(nix::errno::Errno::EINTR | nix::errno::Errno::EAGAIN) => {}
             _ => {
-                // The end of a pipe becomes what a person would type.
+                // Turn end of file into Ctrl-D.
                 let _ = master.write_all(&[END_OF_TRANSMISSION]);
                 self.input_open = false;
             }
         }
     }
 
-    /// Prints what the ended process has left in the terminal.
+    /// Prints the output that is still buffered after the process has exited.
     fn drain(&mut self) {
         while self.output_open {
             let Some(master) = &self.master else { return };
@@ -309,7 +310,7 @@ impl Relay {
     }
 }
 
-/// Gives the terminal a size that has arrived; `false` if no more will.
+/// Reads a size from `window` and applies it. Returns false once the socket is closed.
 fn take_window(window: &OwnedFd, master: BorrowedFd<'_>) -> bool {
     let mut bytes = [0; 4];
     let Ok(4) = nix::unistd::read(window, &mut bytes) else {

@@ -1,4 +1,4 @@
-//! Users by the node's own `/etc/passwd` and `/etc/group`.
+//! Looks up users in the node's `/etc/passwd` and `/etc/group`.
 
 use std::fs;
 use std::path::PathBuf;
@@ -8,7 +8,7 @@ use nix::unistd::{Gid, Uid};
 use super::DEFAULT_PATH;
 use crate::error::{Context as _, Error, Result};
 
-/// A user as whom something runs.
+/// A user to run a command as.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct User {
     pub(crate) name: String,
@@ -20,7 +20,7 @@ pub(crate) struct User {
 }
 
 impl User {
-    /// The user with a name, or a number (`1000` or `1000:1000`).
+    /// Finds a user by name or number (`1000` or `1000:1000`).
     pub(crate) fn find(name: &str) -> Result<User> {
         let passwd = fs::read_to_string("/etc/passwd").unwrap_or_default();
         let group = fs::read_to_string("/etc/group").unwrap_or_default();
@@ -31,7 +31,7 @@ impl User {
         })
     }
 
-    /// What a login sets.
+    /// The environment of a login shell.
     pub(crate) fn login_environment(&self) -> Vec<(String, String)> {
         [
             ("PATH", DEFAULT_PATH),
@@ -45,7 +45,7 @@ impl User {
         .to_vec()
     }
 
-    /// Changes this process into the user.
+    /// Switches this process to the user.
     pub(crate) fn become_it(&self) -> Result<()> {
         let what = || {
             format!(
@@ -55,7 +55,7 @@ impl User {
             )
         };
         let groups: Vec<Gid> = self.groups.iter().copied().map(Gid::from_raw).collect();
-        // Forbidden where a single group is mapped; then nobody else is mapped.
+        // This fails if only one group is mapped, but then there is no other user either.
         let _ = nix::unistd::setgroups(&groups);
         if self.uid == 0 && self.gid == 0 && nix::unistd::geteuid().is_root() {
             return Ok(());
@@ -88,7 +88,7 @@ fn look_up(name: &str, passwd: &str, group: &str) -> Option<User> {
     });
     let mut user = match (found, number) {
         (Some(user), _) => user,
-        // Root exists even after the learner has removed the file.
+        // Root exists even if the student has deleted the file.
         (None, _) if name == "root" => unlisted(0),
         (None, Some(uid)) => unlisted(uid),
         (None, None) => return None,

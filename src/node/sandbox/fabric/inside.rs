@@ -1,5 +1,5 @@
-//! The first process of a fabric's PID namespace: it owns the bridge, makes the
-//! nodes and reaps what they leave. When it dies the kernel kills all of them.
+//! PID 1 of the fabric: owns the bridge, creates the nodes and reaps orphans. When it dies, the
+//! kernel kills all nodes.
 
 use std::fs;
 use std::io::{Read as _, Write as _};
@@ -27,9 +27,9 @@ use crate::sys;
 
 /// The bridge's name.
 const BRIDGE: &str = "kubedrill0";
-/// A directory that every host has, covered by the fabric's own in-memory one.
+/// The staging directory: it exists on every host, and the fabric mounts a tmpfs over it.
 const STAGE: &str = "/tmp";
-/// How long a node may take to boot; it takes some 30 ms.
+/// The timeout for booting a node, which usually takes about 30 ms.
 const BOOT_LIMIT: Duration = Duration::from_secs(30);
 /// How long units may take to stop before a reboot.
 const STOP_LIMIT: Duration = Duration::from_secs(10);
@@ -38,9 +38,9 @@ pub(crate) const EXIT_REBOOT: i32 = 3;
 
 struct Node {
     spec: NodeSpec,
-    /// Its first process as this PID namespace calls it; `None` when down.
+    /// The PID of its init in this namespace; `None` while it is down.
     pid: Option<Pid>,
-    /// How often it was booted, which gives its link a fresh name.
+    /// How many times it has booted, used to give each veth a unique name.
     boots: u32,
 }
 
@@ -52,8 +52,7 @@ struct Inside<'a> {
     nodes: Vec<Node>,
 }
 
-/// The life of the process. Returns when the supervisor is gone or the fabric
-/// could not be started.
+/// The process's main function. Returns when the supervisor is gone or the start fails.
 pub(super) fn run(spec: &FabricSpec, ids: &IdMap, link: Link) {
     if let Err(error) = start(spec, ids, &link).and_then(|netlink| {
         let nodes = spec.nodes.iter().map(|node| Node {
@@ -76,12 +75,12 @@ pub(super) fn run(spec: &FabricSpec, ids: &IdMap, link: Link) {
 }
 
 fn start(spec: &FabricSpec, ids: &IdMap, link: &Link) -> Result<Netlink> {
-    sys::set_dumpable(true).context("stay readable for the supervisor")?;
+    sys::set_dumpable(true).context("set the dumpable flag")?;
     link.send(&Event::WantsMap, None)
         .context("ask for a user map")?;
     match link.receive::<Order>().context("wait for a user map")? {
         Some((Order::Go, _)) => {}
-        _ => return Err(Error::Child("the supervisor went away".to_owned())),
+        _ => return Err(Error::Child("the supervisor exited".to_owned())),
     }
     mount(
         None::<&str>,
@@ -90,13 +89,12 @@ fn start(spec: &FabricSpec, ids: &IdMap, link: &Link) -> Result<Netlink> {
         MsFlags::MS_REC | MsFlags::MS_PRIVATE,
         None::<&str>,
     )
-    .context("keep mounts to itself")?;
-    // While this process is still the user who has started it, it can open what
-    // only that user may reach; root of the lab could not.
+    .context("make mounts private")?;
+    // Open everything while we are still the invoking user: the lab's root may not have access.
     let opened = open_all(spec)?;
     crate::enter::become_root().context("become root of the lab")?;
-    sys::set_dumpable(true).context("stay readable for the supervisor")?;
-    sys::die_with_parent().context("be tied to the supervisor")?;
+    sys::set_dumpable(true).context("set the dumpable flag")?;
+    sys::die_with_parent().context("set the parent-death signal")?;
     let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC;
     mount(Some("proc"), "/proc", Some("proc"), flags, None::<&str>).map_err(|error| {
         Error::from(crate::error::Preflight::MaskedProc {
@@ -104,25 +102,25 @@ fn start(spec: &FabricSpec, ids: &IdMap, link: &Link) -> Result<Netlink> {
         })
     })?;
     stage(opened, ids)?;
-    let netlink = Netlink::open().context("speak to the fabric's network")?;
-    let what = "make the fabric's bridge";
+    let netlink = Netlink::open().context("open a netlink socket in the fabric")?;
+    let what = "create the fabric's bridge";
     netlink.up("lo").context(what)?;
     netlink.add_bridge(BRIDGE).context(what)?;
     netlink
         .add_address(BRIDGE, spec.subnet.gateway(), spec.subnet.prefix)
         .context(what)?;
     netlink.up(BRIDGE).context(what)?;
-    // There is nowhere to forward to: who asks for the world outside is told so
-    // at once instead of waiting.
+    // With forwarding on and no route out, connections to the internet fail at once instead of
+    // timing out.
     let _ = fs::write("/proc/sys/net/ipv4/ip_forward", "1");
     Ok(netlink)
 }
 
-/// Something of the host and its name in the stage.
+/// An open host path and its name in the staging directory.
 struct Opened {
     fd: OwnedFd,
     name: PathBuf,
-    /// Programs must be executable for root of the lab.
+    /// Whether the lab's root must be able to execute it.
     program: bool,
 }
 
@@ -150,7 +148,7 @@ fn open_all(spec: &FabricSpec) -> Result<Vec<Opened>> {
     Ok(opened)
 }
 
-/// Gathers what the nodes need where their builders can reach it.
+/// Mounts the host paths that nodes need into the staging directory.
 fn stage(opened: Vec<Opened>, ids: &IdMap) -> Result<()> {
     mount(
         Some("tmpfs"),
@@ -159,18 +157,18 @@ fn stage(opened: Vec<Opened>, ids: &IdMap) -> Result<()> {
         MsFlags::MS_NOSUID,
         Some("mode=755"),
     )
-    .context("mount the stage")?;
+    .context("mount the staging directory")?;
     for Opened { fd, name, program } in opened {
         let source = node::path_of(&fd);
         let target = Path::new(STAGE).join(&name);
-        let found = fs::metadata(&source)
-            .with_context(|| format!("look at the host's {}", name.display()))?;
+        let found =
+            fs::metadata(&source).with_context(|| format!("stat the host's {}", name.display()))?;
         if found.is_dir() {
-            fs::create_dir_all(&target).context("fill the stage")?;
+            fs::create_dir_all(&target).context("populate the staging directory")?;
             node::bind(&source, &target, true)?;
             continue;
         }
-        // The mapped root is another user than the one who may read the file.
+        // The lab's root may be a different host user from the file's owner.
         let readable = found.permissions().mode() & 0o005 == 0o005;
         if program && ids.root().0 != nix::unistd::getuid().as_raw() && !readable {
             let name = name.display();
@@ -178,10 +176,9 @@ fn stage(opened: Vec<Opened>, ids: &IdMap) -> Result<()> {
                 "the {name} must be readable and executable for everyone (chmod a+rx)"
             )));
         }
-        fs::File::create(&target).context("fill the stage")?;
+        fs::File::create(&target).context("populate the staging directory")?;
         if node::bind(&source, &target, false).is_err() {
-            // A program that was replaced on disk while it runs has no place in
-            // this mount namespace; it can still be read.
+            // A running binary that was replaced on disk can't be bind-mounted, but can be read.
             fs::copy(&source, &target).with_context(|| format!("copy the {}", name.display()))?;
         }
     }
@@ -212,7 +209,7 @@ impl Inside<'_> {
         self.await_node(index, &mut channel)
     }
 
-    /// Boots a node; one that does not come up is down, not half there.
+    /// Boots a node. On failure, kills it instead of leaving it half started.
     fn boot_or_end(&mut self, index: usize) -> Result<()> {
         self.boot(index).inspect_err(|_| {
             let _ = self.end_node(index, Duration::ZERO);
@@ -220,9 +217,9 @@ impl Inside<'_> {
     }
 
     fn fork_node(&mut self, index: usize) -> Result<UnixStream> {
-        let (ours, theirs) = UnixStream::pair().context("make a channel")?;
+        let (ours, theirs) = UnixStream::pair().context("create a channel")?;
         let namespaces = CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWPID;
-        let Some(pid) = sys::fork_into(namespaces).context("make a node's namespaces")? else {
+        let Some(pid) = sys::fork_into(namespaces).context("create a node's namespaces")? else {
             drop(ours);
             let plan = Plan {
                 node: &self.nodes[index].spec,
@@ -243,7 +240,7 @@ impl Inside<'_> {
         Ok(ours)
     }
 
-    /// Gives a node that waits for them its user map and its link.
+    /// Gives a booting node its user map and its network interface.
     fn connect_node(&mut self, index: usize, channel: &mut UnixStream) -> Result<()> {
         self.expect(index, channel, b'u')?;
         let node = &self.nodes[index];
@@ -255,10 +252,9 @@ impl Inside<'_> {
             .identity()
             .write(pid)
             .context("write a node's user map")?;
-        // A name of its own for each boot: the last boot's link goes away in the
-        // background.
+        // Use a new name on each boot, because the kernel removes the old veth asynchronously.
         let name = format!("node{index}.{}", node.boots);
-        // A machine's card is the same after a reboot: the others know its address for a while.
+        // Keep the MAC address across reboots, because the other nodes cache it.
         let [a, b, c, d] = node.spec.address.octets();
         self.netlink
             .add_veth(&name, BRIDGE, "eth0", pid, [0x02, 0x42, a, b, c, d])
@@ -277,7 +273,7 @@ impl Inside<'_> {
             .context("report to the supervisor")
     }
 
-    /// Reads one byte of a node that is booting; what else it says is an error.
+    /// Expects the byte `wanted` from a booting node. Any other byte starts an error message.
     fn expect(&self, index: usize, channel: &mut UnixStream, wanted: u8) -> Result<()> {
         channel
             .set_read_timeout(Some(BOOT_LIMIT))
@@ -285,7 +281,7 @@ impl Inside<'_> {
         let name = &self.nodes[index].spec.name;
         let mut byte = [0];
         channel.read_exact(&mut byte).map_err(|error| {
-            Error::Child(format!("the node {name} ended while booting ({error})"))
+            Error::Child(format!("the node {name} died while booting ({error})"))
         })?;
         if byte[0] == wanted {
             return Ok(());
@@ -301,9 +297,9 @@ impl Inside<'_> {
     fn serve(&mut self) -> Result<()> {
         let mut mask = SigSet::empty();
         mask.add(Signal::SIGCHLD);
-        mask.thread_block().context("watch for ended processes")?;
+        mask.thread_block().context("watch child processes")?;
         let signals = SignalFd::with_flags(&mask, SfdFlags::SFD_CLOEXEC | SfdFlags::SFD_NONBLOCK)
-            .context("watch for ended processes")?;
+            .context("watch child processes")?;
         self.reap()?;
         loop {
             let mut fds = [
@@ -324,7 +320,7 @@ impl Inside<'_> {
                 match self
                     .link
                     .receive::<Order>()
-                    .context("hear the supervisor")?
+                    .context("read from the supervisor")?
                 {
                     None => return Ok(()),
                     Some((order, _)) => {
@@ -364,7 +360,7 @@ impl Inside<'_> {
         }
     }
 
-    /// Asks a node to shut down, kills it after `limit`, and waits for its end.
+    /// Asks a node to shut down, kills it after `limit`, and waits for it to exit.
     fn end_node(&mut self, index: usize, limit: Duration) -> Result<()> {
         let Some(pid) = self.nodes[index].pid else {
             return Ok(());
@@ -389,15 +385,14 @@ impl Inside<'_> {
     fn note_end(&mut self, index: usize) -> Result<()> {
         let node = &mut self.nodes[index];
         node.pid = None;
-        // The link usually is gone with the node's network already.
+        // The veth has usually disappeared with the node's network namespace.
         let _ = self.netlink.remove(&format!("node{index}.{}", node.boots));
         self.link
             .send(&Event::Down(node.spec.name.clone()), None)
             .context("report to the supervisor")
     }
 
-    /// Collects ended processes: nodes that went down or ask to be booted, and
-    /// what lost its parent.
+    /// Reaps orphans and exited nodes, and reboots the nodes that asked for it.
     fn reap(&mut self) -> Result<()> {
         loop {
             let (pid, status) = match waitpid(None, Some(WaitPidFlag::WNOHANG)) {
@@ -411,7 +406,7 @@ impl Inside<'_> {
             };
             self.note_end(index)?;
             if status == Some(EXIT_REBOOT) {
-                // A node that does not boot stays down; its init's log tells why.
+                // A node that fails to boot stays down; its init log says why.
                 let _ = self.boot_or_end(index);
             }
         }

@@ -1,5 +1,4 @@
-//! What the two processes of a fabric say to each other: the supervisor on the
-//! host and the fabric's first process inside.
+//! The protocol between the supervisor on the host and the fabric's PID 1.
 
 use std::io::{self, IoSlice, IoSliceMut};
 use std::os::fd::{AsFd, AsRawFd, OwnedFd};
@@ -16,7 +15,7 @@ use serde::{Deserialize, Serialize};
 pub(super) enum Order {
     /// The user map is written.
     Go,
-    /// Boot a node; one that runs is shut down before.
+    /// Boot a node, shutting it down first if it is running.
     Boot(String),
     /// Kill a node.
     Kill(String),
@@ -33,7 +32,7 @@ pub(super) enum Event {
     Down(String),
     /// Every node is up.
     Started,
-    /// An order was carried out, or what went wrong.
+    /// The result of an order.
     Done(Result<(), String>),
     /// The fabric could not be started.
     Failed(String),
@@ -43,7 +42,7 @@ pub(super) enum Event {
 pub(super) struct Link(OwnedFd);
 
 impl Link {
-    /// Two connected ends; the first one sees who has sent a message.
+    /// Creates a connected pair. The first end receives the sender's credentials.
     pub(super) fn pair() -> io::Result<(Link, Link)> {
         let (one, two) = socketpair(
             AddressFamily::Unix,
@@ -55,13 +54,15 @@ impl Link {
         Ok((Link(one), Link(two)))
     }
 
-    /// The same end once more.
+    /// Duplicates this end.
     pub(super) fn try_clone(&self) -> Result<Link> {
-        Ok(Link(self.0.try_clone().context("keep the connection")?))
+        Ok(Link(
+            self.0.try_clone().context("duplicate the connection")?,
+        ))
     }
 
-    /// Sends a message. With a PID, which must be one of the sender's PID
-    /// namespace, the receiver learns how its own PID namespace calls it.
+    /// Sends a message. `pid` must be in the sender's PID namespace; the kernel translates it into
+    /// the receiver's.
     pub(super) fn send(&self, message: &impl Serialize, pid: Option<i32>) -> io::Result<()> {
         let bytes = serde_json::to_vec(message)?;
         let data = [IoSlice::new(&bytes)];

@@ -1,4 +1,4 @@
-//! Who has a file of a node open, as the kernel tells it. Nothing is run in the node.
+//! Finds the processes that have a node's file open, without running anything on the node.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
@@ -10,20 +10,20 @@ use crate::error::{Context as _, Result};
 /// A process that has a file open.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Holder {
-    /// Its number on the host.
+    /// Its PID on the host.
     pub pid: i32,
     /// Its effective user; see [`Fabric::user_in_node`].
     pub uid: u32,
-    /// The last part of the name that it was called by; empty if it has none.
+    /// The base name of its `argv[0]`; empty if it has none.
     pub name: String,
 }
 
 impl Fabric {
-    /// How the nodes number the user that this process knows as `uid`; `None` if the user
-    /// is none of theirs.
+    /// Translates `uid` from this process's user namespace to the nodes'; `None` if it isn't
+    /// mapped.
     ///
     /// # Errors
-    /// The fabric does not run.
+    /// The fabric isn't running.
     pub fn user_in_node(&self, uid: u32) -> Result<Option<u32>> {
         let inside = self.state()?.inside.pid;
         let map = fs::read_to_string(format!("/proc/{inside}/uid_map"))
@@ -31,13 +31,13 @@ impl Fabric {
         Ok(map.lines().find_map(|line| within(line, uid)))
     }
 
-    /// The processes that have `file` open, this one aside. A file of a node can only be
-    /// open in processes of that node and of its containers.
+    /// All other processes that have `file` open. For a node's file, these belong to that node or
+    /// its containers.
     ///
     /// # Errors
-    /// The file can't be looked at, or `/proc` can't be read.
+    /// The file's metadata or `/proc` can't be read.
     pub fn holders(&self, file: &fs::File) -> Result<Vec<Holder>> {
-        let wanted = file.metadata().context("look at a file")?;
+        let wanted = file.metadata().context("stat a file")?;
         let wanted = (wanted.dev(), wanted.ino());
         let own = std::process::id() as i32;
         Ok(fs::read_dir("/proc")
@@ -50,7 +50,7 @@ impl Fabric {
     }
 }
 
-/// A line of `/proc/PID/uid_map`: the first user inside, the first outside, how many.
+/// Maps `outside` through one line of `/proc/PID/uid_map` (inside start, outside start, count).
 fn within(line: &str, outside: u32) -> Option<u32> {
     let mut numbers = line.split_whitespace().map(str::parse::<u32>);
     let mut next = || numbers.next()?.ok();
@@ -59,7 +59,7 @@ fn within(line: &str, outside: u32) -> Option<u32> {
     (offset < count).then(|| inside + offset)
 }
 
-/// Files of processes that this one may not look into count as not open.
+/// False if we aren't allowed to inspect the process.
 fn has_open(pid: i32, file: (u64, u64)) -> bool {
     fs::read_dir(format!("/proc/{pid}/fd"))
         .into_iter()
@@ -69,7 +69,7 @@ fn has_open(pid: i32, file: (u64, u64)) -> bool {
         .any(|found| (found.dev(), found.ino()) == file)
 }
 
-/// `None`: it has ended meanwhile.
+/// `None` if the process has exited in the meantime.
 fn describe(pid: i32) -> Option<Holder> {
     let dir = Path::new("/proc").join(pid.to_string());
     let uid = fs::read_to_string(dir.join("status"))

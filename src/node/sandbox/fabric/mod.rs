@@ -1,4 +1,4 @@
-//! The handle that a host process has of a fabric.
+//! [`Fabric`], the host's handle to a set of nodes and their network.
 
 mod inside;
 mod link;
@@ -34,7 +34,7 @@ use state::{NodeEntry, State};
 pub(crate) use supervisor::run as run_supervisor;
 use supervisor::{Answer, Request};
 
-/// How long a stop may take until it is an error; it takes some 50 ms.
+/// The timeout for stopping a fabric, which usually takes about 50 ms.
 const STOP_LIMIT: Duration = Duration::from_secs(20);
 
 /// A running fabric. The process that started it keeps it alive: when that
@@ -43,11 +43,12 @@ const STOP_LIMIT: Duration = Duration::from_secs(20);
 #[derive(Debug)]
 pub struct Fabric {
     session_dir: PathBuf,
-    /// Of the starter: the supervisor and the socket whose end is its end.
+    /// Only in the process that started the fabric: the supervisor, and the socket that stops it
+    /// when closed.
     owned: Mutex<Option<(Child, UnixStream)>>,
 }
 
-/// Whether a node runs.
+/// Whether a node is running.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NodeState {
     /// Its init is up.
@@ -57,12 +58,12 @@ pub enum NodeState {
 }
 
 impl Fabric {
-    /// Boots the nodes; returns when the init of every node is up. May be called
-    /// with threads running.
+    /// Boots the nodes and waits until each one's init is up. Safe to call from a multithreaded
+    /// process.
     ///
     /// # Errors
-    /// [`Error::Preflight`] if the host does not allow it, [`Error::AlreadyRunning`],
-    /// [`Error::Spec`]; nothing is left running after an error.
+    /// [`Error::Preflight`] if the host doesn't allow it, [`Error::AlreadyRunning`] or
+    /// [`Error::Spec`]. Nothing is left running after an error.
     pub fn start(spec: &FabricSpec) -> Result<Fabric> {
         spec.check()?;
         let mut spec = spec.clone();
@@ -75,14 +76,14 @@ impl Fabric {
                 pid,
             });
         }
-        let (mut ours, theirs) = UnixStream::pair().context("make a socket")?;
+        let (mut ours, theirs) = UnixStream::pair().context("create a socket")?;
         let mut supervisor = Command::new(&spec.program)
             .arg0("kubedrill")
-            // The directory is for people who look at the process list.
+            // The directory only serves to identify the process in `ps`.
             .arg("sandbox-fabric")
             .arg(&spec.session_dir)
             .env_clear()
-            // Where newuidmap is looked for.
+            // Needed to find newuidmap.
             .envs(std::env::var_os("PATH").map(|path| ("PATH", path)))
             .current_dir("/")
             .stdin(Stdio::from(OwnedFd::from(theirs)))
@@ -103,26 +104,25 @@ impl Fabric {
             }
             Ok(Err(text)) => Error::Child(text),
             Err(source) => Error::Io {
-                what: "hear from the fabric's supervisor".to_owned(),
+                what: "read from the fabric's supervisor".to_owned(),
                 source,
             },
         };
         drop(ours);
         let _ = supervisor.wait();
         if fresh {
-            // Nothing half-made stays; what can't be removed now can't be later.
+            // Best effort: don't leave a half-built session behind.
             let _ = remove_session(&spec.session_dir);
         }
-        // A host that forbids it says so more clearly than the step that failed.
+        // If the host is the problem, the preflight check gives a clearer message.
         match preflight::check(&spec.program) {
             Err(reason) => Err(reason.into()),
             Ok(()) => Err(failure),
         }
     }
 
-    /// The fabric of a session directory if it runs, from any process of the
-    /// same user. State of a fabric that was killed is told apart by the start
-    /// time of its process and counts as not running.
+    /// Attaches to the fabric in a session directory, from any process of the same user. Returns
+    /// `None` if it isn't running, even if a killed fabric left its state file behind.
     pub fn attach(session_dir: &Path) -> Result<Option<Fabric>> {
         let session_dir = std::path::absolute(session_dir).context("find the session")?;
         let found = State::read(&session_dir).context("read the fabric's state")?;
@@ -162,7 +162,7 @@ impl Fabric {
             })
     }
 
-    /// Whether the fabric still runs.
+    /// Whether the fabric is still running.
     pub fn is_running(&self) -> bool {
         self.state().is_ok()
     }
@@ -180,7 +180,7 @@ impl Fabric {
             .unwrap_or_default()
     }
 
-    /// Whether a node runs just now.
+    /// Whether a node is currently running.
     pub fn node_state(&self, node: &str) -> Result<NodeState> {
         let init = self.entry(&self.state()?, node)?.init;
         let alive = init.is_some_and(Process::is_alive);
@@ -191,11 +191,10 @@ impl Fabric {
         })
     }
 
-    /// A command that runs `exec` in a node. Set its standard streams as with
-    /// any [`Command`] (it turns into tokio's by `From`), spawn it, wait for it:
-    /// its exit status is that of the process in the node; a process that died
-    /// of signal N gives 128+N, a program that is not there 127, trouble of the
-    /// sandbox 125. Killing it kills the process in the node.
+    /// Builds a [`Command`] that runs `exec` on a node. Killing it kills the process on the node.
+    ///
+    /// Its exit status is that process's: 128+N after signal N, 127 if the program doesn't exist,
+    /// and 125 if the sandbox itself failed.
     pub fn command(&self, node: &str, exec: &Exec) -> Result<Command> {
         let state = self.state()?;
         let init = self
@@ -215,8 +214,8 @@ impl Fabric {
         enter::command(&state.program, &request)
     }
 
-    /// An interactive login bash of root's in a node, on a terminal made in the
-    /// node. Inherit all three streams.
+    /// An interactive root login shell on a node, with its own pseudo-terminal. The caller should
+    /// let it inherit all three streams.
     pub fn shell(&self, node: &str) -> Result<Command> {
         self.command(
             node,
@@ -227,10 +226,9 @@ impl Fabric {
         )
     }
 
-    /// The same program, arguments, environment changes and directory as
-    /// `command`, but in the fabric's network (it can reach the nodes'
-    /// addresses and nothing else) and with root's rights over the nodes' files,
-    /// on the host's file system. Standard streams are to be set on the result.
+    /// Wraps `command` so that it runs in the fabric's network, where it can reach only the nodes.
+    /// It keeps the host's file system and has root's access to the nodes' files. Set the standard
+    /// streams on the result.
     pub fn enter_network(&self, command: &Command) -> Result<Command> {
         let state = self.state()?;
         let inside = serde_json::to_string(&state.inside).context("write the request")?;
@@ -257,10 +255,11 @@ impl Fabric {
         self.session_dir.join("nodes").join(node).join("root")
     }
 
-    /// The host's path of an absolute path in a node, with symbolic links of the
-    /// node resolved inside of it; nothing that the node contains can lead out.
-    /// The last part need not exist. The answer may be outdated at once: to read
-    /// what a learner can change meanwhile, use [`Fabric::open_in_node`].
+    /// Translates an absolute path on a node to a host path. Symlinks are resolved inside the node
+    /// and can't escape it. The last component need not exist.
+    ///
+    /// The result can go stale at once. Use [`Fabric::open_in_node`] for files that a student can
+    /// change.
     pub fn node_path(&self, node: &str, path: &Path) -> Result<PathBuf> {
         let root = self.open_root(node)?;
         let what = || format!("find {} in node {node}", path.display());
@@ -297,8 +296,7 @@ impl Fabric {
         sys::open_in_root(root.as_fd(), path, flags).map(fs::File::from)
     }
 
-    /// Writes a file into a running node, replacing what was there. Parents that
-    /// are missing are made.
+    /// Creates or replaces a file on a running node, creating parent directories as needed.
     pub fn write_file(&self, node: &str, file: &File) -> Result<()> {
         let path = file.path.to_string_lossy().into_owned();
         let script = "set -e; mkdir -p -- \"$(dirname -- \"$1\")\"; t=\"$1.new.$$\"; umask 077; \
@@ -311,10 +309,10 @@ impl Fabric {
         })
     }
 
-    /// Runs something in a node to its end, with `input` as its standard input.
+    /// Runs a command on a node to completion, with `input` as its standard input.
     ///
     /// # Errors
-    /// It failed, and said so on standard error, or the node can't be entered.
+    /// The node can't be entered, or the command failed; the message is then its standard error.
     pub fn run(&self, node: &str, exec: &Exec, input: &[u8]) -> Result<()> {
         let mut child = self
             .command(node, exec)?
@@ -324,7 +322,7 @@ impl Fabric {
             .spawn()
             .context("enter the node")?;
         if let Some(mut stdin) = child.stdin.take() {
-            // What failed early has closed its end; its words tell why.
+            // If the command failed early and closed the pipe, its standard error says why.
             let _ = stdin.write_all(input);
         }
         let output = child.wait_with_output().context("wait for the node")?;
@@ -346,7 +344,7 @@ impl Fabric {
             .write_all(&line)
             .context("ask the fabric's supervisor")?;
         read_answer(&stream)
-            .context("hear from the fabric's supervisor")?
+            .context("read from the fabric's supervisor")?
             .map_err(Error::Child)
     }
 
@@ -364,8 +362,8 @@ impl Fabric {
         self.ask(&Request::Kill(node.to_owned()))
     }
 
-    /// Ends the fabric: no process, mount or link is left. The nodes' trees
-    /// stay in the session directory. Stopping what has stopped is no error.
+    /// Stops the fabric, leaving no process, mount or network device behind. The nodes' files stay
+    /// in the session directory. Does nothing if it has already stopped.
     pub fn stop(&self) -> Result<()> {
         let owned = self.owned.lock().map_err(|_| gone())?.take();
         if let Some((mut supervisor, lifeline)) = owned {
@@ -373,20 +371,20 @@ impl Fabric {
             return supervisor
                 .wait()
                 .map(drop)
-                .context("wait for the fabric's end");
+                .context("wait for the fabric to stop");
         }
         let state = match self.state() {
             Ok(state) => state,
             Err(Error::NotRunning(_)) => return Ok(()),
             Err(error) => return Err(error),
         };
-        // Its only answer is its end.
+        // The supervisor exits instead of responding.
         let _ = self.ask(&Request::Stop);
         let deadline = Instant::now() + STOP_LIMIT;
         while state.supervisor.is_alive() || state.inside.is_alive() {
             if Instant::now() > deadline {
                 return Err(Error::Child(format!(
-                    "the fabric (process {}) has not ended within {} seconds",
+                    "the fabric (process {}) did not stop within {} seconds",
                     state.supervisor.pid,
                     STOP_LIMIT.as_secs()
                 )));
@@ -399,7 +397,7 @@ impl Fabric {
 
 impl Drop for Fabric {
     fn drop(&mut self) {
-        // The starter's handle takes the fabric with it, as its death would.
+        // Dropping the owning handle stops the fabric.
         if self.owned.lock().is_ok_and(|owned| owned.is_some()) {
             let _ = self.stop();
         }
@@ -407,7 +405,7 @@ impl Drop for Fabric {
 }
 
 fn gone() -> Error {
-    Error::Child("another thread failed while it stopped the fabric".to_owned())
+    Error::Child("another thread panicked while stopping the fabric".to_owned())
 }
 
 fn read_answer(stream: &UnixStream) -> io::Result<Answer> {
@@ -418,20 +416,20 @@ fn read_answer(stream: &UnixStream) -> io::Result<Answer> {
     Ok(serde_json::from_str(&line)?)
 }
 
-/// Whether the host lets this user run a fabric at all; in a few milliseconds.
-/// Tries it in a process of its own.
+/// Checks that this user can run a fabric, by trying it in a child process. Takes a few
+/// milliseconds.
 pub fn preflight() -> Result<(), Preflight> {
     preflight::check(Path::new("/proc/self/exe"))
 }
 
-/// Whether a lab can have users besides root here: when running as root, or when
-/// `newuidmap` and a range in `/etc/subuid` are there.
+/// Whether labs can have users other than root. That requires running as root, or `newuidmap` and a
+/// range in `/etc/subuid`.
 pub fn maps_users() -> bool {
     IdMap::choose().has_users()
 }
 
-/// Removes a session directory with all nodes' trees, whatever owners and modes
-/// are in it. Refused while the fabric runs. An absent directory is no error.
+/// Deletes a session directory regardless of the owners and modes in it. Fails if the fabric is
+/// running; succeeds if the directory doesn't exist.
 pub fn remove_session(session_dir: &Path) -> Result<()> {
     let session_dir = std::path::absolute(session_dir).context("find the session")?;
     if let Some(state) = State::read(&session_dir).context("read the fabric's state")? {
@@ -441,7 +439,7 @@ pub fn remove_session(session_dir: &Path) -> Result<()> {
         });
     }
     match crate::remove::remove_tree(&session_dir) {
-        // Files of the lab's other users, which only root of the lab may remove.
+        // Only the lab's root can delete the files of its other users.
         Err(error)
             if error.kind() == io::ErrorKind::PermissionDenied
                 && !nix::unistd::geteuid().is_root() =>

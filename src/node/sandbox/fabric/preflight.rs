@@ -1,4 +1,4 @@
-//! Whether this host lets this user make a fabric, told before one is tried.
+//! Checks in advance whether the host allows this user to create a fabric.
 
 use std::fs;
 use std::io;
@@ -24,8 +24,7 @@ fn setting(path: &str) -> Option<u64> {
         .ok()
 }
 
-/// Whether a list of mounts (`/proc/self/mountinfo`) is one of a chroot: what is mounted at
-/// the root is outside of it.
+/// Detects a chroot from `/proc/self/mountinfo`, which then lists no mount at `/`.
 fn is_chroot(mounts: &str) -> bool {
     !mounts.is_empty()
         && !mounts
@@ -33,7 +32,7 @@ fn is_chroot(mounts: &str) -> bool {
             .any(|line| line.split(' ').nth(4) == Some("/"))
 }
 
-/// The reason that the settings give, if they give one.
+/// Looks for a chroot or a sysctl that prevents user namespaces.
 fn from_settings() -> Option<Preflight> {
     if is_chroot(&fs::read_to_string("/proc/self/mountinfo").unwrap_or_default()) {
         return Some(Preflight::Chroot);
@@ -51,7 +50,7 @@ fn from_settings() -> Option<Preflight> {
     None
 }
 
-/// The clearest sentence for a namespace that could not be made.
+/// The most helpful error for a failure to create a namespace.
 pub(super) fn explain(namespace: &'static str, error: &io::Error) -> Error {
     from_settings()
         .unwrap_or_else(|| Preflight::Refused {
@@ -61,7 +60,7 @@ pub(super) fn explain(namespace: &'static str, error: &io::Error) -> Error {
         .into()
 }
 
-/// Runs the trial in a process of its own: this one may have threads.
+/// Runs the trial in a child process, because this one may have threads.
 pub(super) fn check(program: &std::path::Path) -> Result<(), Preflight> {
     if !std::path::Path::new("/proc/self").exists() {
         return Err(Preflight::NoProc);
@@ -73,7 +72,7 @@ pub(super) fn check(program: &std::path::Path) -> Result<(), Preflight> {
     let output = match output {
         Ok(output) => output,
         Err(error) => {
-            let what = "execute itself".to_owned();
+            let what = "re-execute kubedrill".to_owned();
             return Err(Preflight::Other {
                 what,
                 reason: error.to_string(),
@@ -87,9 +86,9 @@ pub(super) fn check(program: &std::path::Path) -> Result<(), Preflight> {
     let (step, reason) = text
         .trim()
         .split_once('\t')
-        .unwrap_or(("start a trial", text.trim()));
+        .unwrap_or(("start the namespace check", text.trim()));
     let reason = reason.to_owned();
-    // What is tried works wherever the switch is not what stops it.
+    // Blame a setting only after the trial has actually failed.
     if let Some(found) = from_settings() {
         return Err(found);
     }
@@ -107,8 +106,8 @@ pub(super) fn check(program: &std::path::Path) -> Result<(), Preflight> {
     })
 }
 
-/// The trial: the namespaces of a fabric, a user map, a mount and a `/proc`.
-/// Tells the step that failed and why on standard error.
+/// Tries what a fabric needs: namespaces, a user map, a mount and a new `/proc`. On failure, prints
+/// the step and the reason to standard error.
 pub(crate) fn trial() -> std::process::ExitCode {
     match try_all() {
         Ok(()) => std::process::ExitCode::SUCCESS,
@@ -128,15 +127,16 @@ fn try_all() -> Result<(), (String, String)> {
     in_user_namespace(namespaces, inside)
 }
 
-/// Runs something in a fork within a new user namespace, with the map of a lab,
-/// and further new namespaces. What fails comes back as (step, reason).
+/// Calls `run` in a forked child with a lab's user map and the given new namespaces. The error is
+/// (step, reason).
 pub(crate) fn in_user_namespace(
     namespaces: CloneFlags,
     run: impl FnOnce() -> Result<(), (&'static str, String)>,
 ) -> Result<(), (String, String)> {
     use std::io::{Read as _, Write as _};
     let failed = |step: &'static str| move |error: io::Error| (step.to_owned(), error.to_string());
-    let (ours, theirs) = std::os::unix::net::UnixStream::pair().map_err(failed("make a socket"))?;
+    let (ours, theirs) =
+        std::os::unix::net::UnixStream::pair().map_err(failed("create a socket"))?;
     let namespaces = namespaces | CloneFlags::CLONE_NEWUSER;
     let Some(pid) = sys::fork_into(namespaces).map_err(failed("user"))? else {
         drop(ours);
@@ -165,7 +165,9 @@ pub(crate) fn in_user_namespace(
     match status {
         Ok(WaitStatus::Exited(_, 0)) => Ok(()),
         _ => {
-            let (step, reason) = told.split_once('\t').unwrap_or(("finish a trial", &told));
+            let (step, reason) = told
+                .split_once('\t')
+                .unwrap_or(("finish the namespace check", &told));
             Err((step.to_owned(), reason.to_owned()))
         }
     }
@@ -174,7 +176,7 @@ pub(crate) fn in_user_namespace(
 fn inside() -> Result<(), (&'static str, String)> {
     let flags = MsFlags::MS_REC | MsFlags::MS_PRIVATE;
     mount(None::<&str>, "/", None::<&str>, flags, None::<&str>)
-        .map_err(|error| ("keep mounts to itself", error.to_string()))?;
+        .map_err(|error| ("make mounts private", error.to_string()))?;
     crate::enter::become_root().map_err(|error| ("become root of the lab", error.to_string()))?;
     mount(
         Some("tmpfs"),

@@ -8,19 +8,19 @@ use std::time::{Duration, SystemTime};
 use super::Fabric;
 use crate::error::{Context as _, Error, Result};
 
-/// A process of a node. Nothing in the node can make up what is said here.
+/// A process on a node, as the host's `/proc` shows it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeProcess {
-    /// As the host numbers it.
+    /// Its PID on the host.
     pub pid: i32,
     /// The program as it was called, and its arguments.
     pub argv: Vec<String>,
-    /// When it began, to a hundredth of a second.
+    /// When it started, to a hundredth of a second.
     pub started_at: SystemTime,
 }
 
 impl NodeProcess {
-    /// The program's name: the last part of the path that it was called by.
+    /// The base name of `argv[0]`.
     pub fn name(&self) -> &str {
         let program = self.argv.first().map_or("", String::as_str);
         program.rsplit('/').next().unwrap_or(program)
@@ -31,25 +31,24 @@ impl NodeProcess {
 /// architecture that kubedrill is built for.
 const TICKS_PER_SECOND: u64 = 100;
 
-/// What `/proc/PID/stat` says: the parent and the start in ticks since boot.
-/// `None` for what is gone or has ended.
+/// The parent's PID and the start time in ticks since boot; `None` if the process has exited.
 fn stat(pid: i32) -> Option<(i32, u64)> {
     let text = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
     parse_stat(&text)
 }
 
 fn parse_stat(text: &str) -> Option<(i32, u64)> {
-    // The command's name may hold spaces and parentheses; the last one ends it.
+    // The name may contain spaces and parentheses, so look for the last `)`.
     let mut fields = text[text.rfind(')')? + 1..].split_whitespace();
     if matches!(fields.next()?, "Z" | "X") {
         return None;
     }
     let parent = fields.next()?.parse().ok()?;
-    // Field 22 of proc(5); two of those from field 3 on are taken.
+    // Field 22 in proc(5); fields 3 and 4 are already consumed.
     Some((parent, fields.nth(17)?.parse().ok()?))
 }
 
-/// When this machine began to count ticks.
+/// When the host booted.
 fn boot_time() -> io::Result<SystemTime> {
     let uptime = fs::read_to_string("/proc/uptime")?;
     let seconds: f64 = uptime
@@ -61,7 +60,7 @@ fn boot_time() -> io::Result<SystemTime> {
 }
 
 impl Fabric {
-    /// Every process of a node that runs, except its first.
+    /// All live processes on a node, except its init.
     ///
     /// # Errors
     /// The node is down, or `/proc` can't be read.
@@ -107,14 +106,14 @@ impl Fabric {
     }
 }
 
-/// Whether `pid` is below `ancestor`.
+/// Whether `pid` is a descendant of `ancestor`.
 fn descends(known: &HashMap<i32, (i32, u64)>, mut pid: i32, ancestor: i32) -> bool {
     let mut seen = HashSet::new();
     while let Some((parent, _)) = known.get(&pid) {
         if *parent == ancestor {
             return true;
         }
-        // The numbers were read one after the other: a reused one may make a ring.
+        // The table isn't an atomic snapshot, so a reused PID can form a cycle.
         if !seen.insert(pid) {
             return false;
         }

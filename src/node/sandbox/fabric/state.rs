@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::sys;
 
-/// A process that cannot be taken for a later one with the same number.
+/// A PID plus its start time, which stays unique when the PID is reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Process {
     pub(crate) pid: i32,
@@ -18,7 +18,7 @@ pub(crate) struct Process {
 }
 
 impl Process {
-    /// The process that has this number now.
+    /// The process that currently has this PID.
     pub(crate) fn now(pid: i32) -> Option<Process> {
         Some(Process {
             pid,
@@ -31,7 +31,7 @@ impl Process {
     }
 }
 
-/// A node and its first process, as the host numbers it.
+/// A node and the host PID of its init.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct NodeEntry {
     pub(crate) name: String,
@@ -39,7 +39,7 @@ pub(crate) struct NodeEntry {
     pub(crate) init: Option<Process>,
 }
 
-/// What the supervisor writes whenever it changes.
+/// The contents of the state file. The supervisor rewrites it on every change.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct State {
     /// On the host.
@@ -67,22 +67,21 @@ pub(super) fn lock_path(session_dir: &Path) -> PathBuf {
 }
 
 impl State {
-    /// The state of a fabric that runs. A file that a killed fabric has left
-    /// counts as none.
+    /// Reads the state of a running fabric; `None` if the file is missing or stale.
     pub(crate) fn read(session_dir: &Path) -> io::Result<Option<State>> {
         let text = match fs::read(state_path(session_dir)) {
             Ok(text) => text,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             Err(error) => return Err(error),
         };
-        // Written by renaming, so it is whole; another version's file is stale.
+        // Writes are atomic, so a file that doesn't parse is left over from another version.
         let Ok(state) = serde_json::from_slice::<State>(&text) else {
             return Ok(None);
         };
         Ok((state.supervisor.is_alive() && state.inside.is_alive()).then_some(state))
     }
 
-    /// Replaces the file as a whole.
+    /// Replaces the file atomically.
     pub(super) fn write(&self, session_dir: &Path) -> io::Result<()> {
         let path = state_path(session_dir);
         let temporary = path.with_extension("new");
@@ -97,15 +96,14 @@ impl State {
     }
 }
 
-/// Removes what a fabric leaves beside the nodes' trees.
+/// Removes the state file and the control socket.
 pub(super) fn clear(session_dir: &Path) {
     let _ = fs::remove_file(state_path(session_dir));
     let _ = fs::remove_file(state_path(session_dir).with_extension("new"));
     let _ = fs::remove_file(control_path(session_dir));
 }
 
-/// A path to a socket that fits into `sockaddr_un` however deep the session's
-/// directory is: it leads through an open descriptor.
+/// A socket path through `/proc/self/fd`, which fits `sockaddr_un` however deep the directory is.
 pub(super) fn short_path(directory: &fs::File, name: &str) -> PathBuf {
     use std::os::fd::AsRawFd as _;
     PathBuf::from(format!("/proc/self/fd/{}/{name}", directory.as_raw_fd()))

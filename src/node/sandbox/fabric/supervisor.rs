@@ -1,6 +1,7 @@
-//! The process on the host that keeps a fabric alive, as long as the process
-//! that has started it lives. `sandbox-fabric`, with a socket as standard input:
-//! the specification in, an answer out, and its end is the end of the fabric.
+//! `sandbox-fabric`, the host process that supervises a fabric.
+//!
+//! Its standard input is a socket to the process that started it. It reads the specification there
+//! and writes one answer. When the socket closes, it stops the fabric.
 
 use std::fs;
 use std::io::{self, BufRead as _, BufReader, Write as _};
@@ -26,7 +27,7 @@ use crate::ids::IdMap;
 use crate::spec::FabricSpec;
 use crate::sys;
 
-/// What a handle asks of the supervisor, one line of JSON a connection.
+/// A request to the supervisor: one line of JSON per connection.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum Request {
     /// Boot or reboot a node.
@@ -40,7 +41,7 @@ pub(super) enum Request {
 /// The answer, one line of JSON.
 pub(super) type Answer = std::result::Result<(), String>;
 
-/// How long a session's last fabric may take to end before it counts as running.
+/// How long to wait for the session's previous fabric to release the lock.
 const LOCK_LIMIT: Duration = Duration::from_secs(2);
 
 struct Supervisor {
@@ -50,19 +51,19 @@ struct Supervisor {
     child: Pid,
     lifeline: UnixStream,
     listener: UnixListener,
-    /// The handle that waits for the order being carried out.
+    /// The client that is waiting for the current order to finish.
     waiting: Option<UnixStream>,
-    /// Whether all nodes were up once: before that nobody finds the fabric.
+    /// Whether all nodes have booted. The state file isn't written until then.
     started: bool,
 }
 
 /// The applet `sandbox-fabric`.
 pub(crate) fn run() -> ExitCode {
     let Ok(lifeline) = sys::inherited(0).map(UnixStream::from) else {
-        eprintln!("sandbox-fabric is started by kubedrill, not by hand");
+        eprintln!("sandbox-fabric is an internal command of kubedrill");
         return ExitCode::FAILURE;
     };
-    // A session of its own: the terminal's Ctrl-C is meant for the starter.
+    // Start a new session, so that Ctrl-C reaches only the process that started us.
     let _ = nix::unistd::setsid();
     sys::ignore_signals(&[
         Signal::SIGHUP,
@@ -99,9 +100,8 @@ fn start(lifeline: &UnixStream) -> Result<(Supervisor, Flock<fs::File>)> {
     BufReader::new(lifeline)
         .read_line(&mut line)
         .context("read the specification")?;
-    let mut spec: FabricSpec =
-        serde_json::from_str(&line).context("understand the specification")?;
-    // The link in /proc leads into this mount namespace, which the fabric leaves.
+    let mut spec: FabricSpec = serde_json::from_str(&line).context("parse the specification")?;
+    // Resolve `/proc/self/exe` now: it points into this mount namespace, which the fabric leaves.
     if let Ok(program) = fs::canonicalize(&spec.program) {
         spec.program = program;
     }
@@ -111,7 +111,7 @@ fn start(lifeline: &UnixStream) -> Result<(Supervisor, Flock<fs::File>)> {
     state::clear(&spec.session_dir);
     let directory = fs::File::open(&spec.session_dir).context("open the session's directory")?;
     let listener = UnixListener::bind(state::short_path(&directory, "fabric.sock"))
-        .context("make the fabric's socket")?;
+        .context("create the fabric's socket")?;
     let started = launch(&spec, &ids);
     let (child, inside, link) = match started {
         Ok(parts) => parts,
@@ -133,7 +133,9 @@ fn start(lifeline: &UnixStream) -> Result<(Supervisor, Flock<fs::File>)> {
         program: spec.program.clone(),
         has_users: ids.has_users(),
     };
-    let lifeline = lifeline.try_clone().context("keep the lifeline")?;
+    let lifeline = lifeline
+        .try_clone()
+        .context("duplicate the parent's socket")?;
     Ok((
         Supervisor {
             spec,
@@ -149,9 +151,9 @@ fn start(lifeline: &UnixStream) -> Result<(Supervisor, Flock<fs::File>)> {
     ))
 }
 
-/// Makes the first process of the fabric and gives it its user map.
+/// Forks the fabric's PID 1 and writes its user map.
 fn launch(spec: &FabricSpec, ids: &IdMap) -> Result<(Pid, Process, Link)> {
-    let (ours, theirs) = Link::pair().context("make a connection")?;
+    let (ours, theirs) = Link::pair().context("create a connection")?;
     let namespaces = CloneFlags::CLONE_NEWUSER
         | CloneFlags::CLONE_NEWNS
         | CloneFlags::CLONE_NEWPID
@@ -179,16 +181,14 @@ fn launch(spec: &FabricSpec, ids: &IdMap) -> Result<(Pid, Process, Link)> {
     let mapped = match ours.receive::<Event>() {
         Ok(Some((Event::WantsMap, _))) => ids.write(pid).context("write the lab's user map"),
         Ok(Some((Event::Failed(text), _))) => Err(Error::Child(text)),
-        _ => Err(Error::Child(
-            "the fabric ended while it was made".to_owned(),
-        )),
+        _ => Err(Error::Child("the fabric exited during startup".to_owned())),
     };
     mapped.map_err(give_up)?;
     ours.send(&Order::Go, None)
         .context("release the fabric")
         .map_err(give_up)?;
     let inside = Process::now(pid)
-        .ok_or_else(|| Error::Child("the fabric ended while it was made".to_owned()))
+        .ok_or_else(|| Error::Child("the fabric exited during startup".to_owned()))
         .map_err(give_up)?;
     Ok((child, inside, ours))
 }
@@ -200,7 +200,7 @@ fn make_directories(spec: &FabricSpec, ids: &IdMap) -> Result<()> {
             .mode(mode)
             .create(path)
             .and_then(|()| fs::set_permissions(path, fs::Permissions::from_mode(mode)))
-            .with_context(|| format!("make {}", path.display()))
+            .with_context(|| format!("create {}", path.display()))
     };
     make(&spec.session_dir, 0o700)?;
     make(&spec.session_dir.join("nodes"), 0o711)?;
@@ -210,7 +210,7 @@ fn make_directories(spec: &FabricSpec, ids: &IdMap) -> Result<()> {
         make(&path, 0o700)?;
         if fs::metadata(&path).is_ok_and(|found| found.uid() != uid) {
             chown(&path, Some(uid), Some(gid))
-                .with_context(|| format!("give {} to root of the lab", path.display()))?;
+                .with_context(|| format!("change the owner of {}", path.display()))?;
         }
     }
     Ok(())
@@ -229,7 +229,7 @@ fn lock(session_dir: &Path) -> Result<Flock<fs::File>> {
     loop {
         match Flock::lock(file, FlockArg::LockExclusiveNonblock) {
             Ok(lock) => return Ok(lock),
-            // The last fabric of the session may be about to end.
+            // The session's previous fabric may still be shutting down.
             Err((unlocked, _)) if Instant::now() < deadline => {
                 file = unlocked;
                 std::thread::sleep(Duration::from_millis(5));
@@ -246,8 +246,7 @@ fn lock(session_dir: &Path) -> Result<Flock<fs::File>> {
 }
 
 impl Supervisor {
-    /// Serves until the starter is gone, someone asks for the end, or the inside
-    /// has ended.
+    /// Serves requests until the parent is gone, a stop is requested, or the fabric exits.
     fn serve(&mut self) -> Result<()> {
         loop {
             let busy = self.waiting.is_some();
@@ -264,7 +263,7 @@ impl Supervisor {
             }
             let ready: Vec<bool> = fds.iter().map(|fd| fd.any().unwrap_or(false)).collect();
             if ready[0] {
-                // Nothing is ever sent after the specification: it is the end.
+                // Nothing is sent after the specification, so this is end of file.
                 return Ok(());
             }
             if ready[1] && !self.hear_inside()? {
@@ -276,9 +275,13 @@ impl Supervisor {
         }
     }
 
-    /// Whether to go on after a message from inside.
+    /// Handles an event from the fabric. Returns whether to keep serving.
     fn hear_inside(&mut self) -> Result<bool> {
-        let Some((event, pid)) = self.link.receive::<Event>().context("hear the fabric")? else {
+        let Some((event, pid)) = self
+            .link
+            .receive::<Event>()
+            .context("read from the fabric")?
+        else {
             return Ok(false);
         };
         match event {
@@ -289,11 +292,11 @@ impl Supervisor {
                 self.state
                     .write(&self.spec.session_dir)
                     .context("write the fabric's state")?;
-                answer(&self.lifeline, &Ok(())).context("answer the starter")?;
+                answer(&self.lifeline, &Ok(())).context("reply to the parent process")?;
             }
             Event::Done(outcome) => {
                 if let Some(stream) = self.waiting.take() {
-                    // A handle that no longer waits is no error.
+                    // The client may have stopped waiting.
                     let _ = answer(&stream, &outcome);
                 }
             }
@@ -315,7 +318,7 @@ impl Supervisor {
             .context("write the fabric's state")
     }
 
-    /// Whether to go on after a request.
+    /// Handles a client's request. Returns whether to keep serving.
     fn hear_handle(&mut self) -> Result<bool> {
         let Ok((stream, _)) = self.listener.accept() else {
             return Ok(true);
@@ -327,20 +330,21 @@ impl Supervisor {
         let order = match request {
             Some(Request::Reboot(name)) => Order::Boot(name),
             Some(Request::Kill(name)) => Order::Kill(name),
-            // The answer is the end of this process.
+            // Exit instead of responding.
             Some(Request::Stop) => return Ok(false),
             None => {
-                let _ = answer(&stream, &Err("the request is not understood".to_owned()));
+                let _ = answer(&stream, &Err("invalid request".to_owned()));
                 return Ok(true);
             }
         };
-        self.link.send(&order, None).context("order the fabric")?;
+        self.link
+            .send(&order, None)
+            .context("write to the fabric")?;
         self.waiting = Some(stream);
         Ok(true)
     }
 
-    /// Kills the fabric. The kernel ends its first process last, so when that is
-    /// gone, all of it is.
+    /// Kills the fabric. Its PID 1 exits last, so waiting for it waits for everything.
     fn end(&mut self) {
         let _ = kill(self.child, Signal::SIGKILL);
         let _ = waitpid(self.child, None);

@@ -1,4 +1,4 @@
-//! The journal of a node: one line of JSON an entry, in `/var/log/journal`.
+//! A node's journal: one line of JSON per entry, in `/var/log/journal`.
 
 use std::fs;
 use std::io::{BufRead as _, BufReader, Write as _};
@@ -8,11 +8,11 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 
-/// The file that is written.
+/// The active file.
 pub(super) const CURRENT: &str = "/var/log/journal/node.journal";
-/// What the file was before it grew too long.
+/// The archived file from the last rotation.
 pub(super) const PREVIOUS: &str = "/var/log/journal/node.journal.1";
-/// Bytes at which a new file is begun.
+/// The size in bytes at which the file is rotated.
 const LONGEST: u64 = 16 << 20;
 
 /// One message.
@@ -28,7 +28,7 @@ pub(super) struct Entry {
     /// As in syslog: 3 error, 4 warning, 6 information.
     pub(super) priority: u8,
     pub(super) message: String,
-    /// Which boot of the node it is of.
+    /// The boot ID.
     pub(super) boot: String,
 }
 
@@ -65,7 +65,7 @@ pub(super) fn stamp(micros: i64, format: &str) -> String {
         .to_string()
 }
 
-/// The writing end, which only init has.
+/// The journal writer. Only init has one.
 pub(super) struct Journal {
     file: Option<fs::File>,
     length: u64,
@@ -128,13 +128,13 @@ impl Journal {
         }
     }
 
-    /// Init's own words about a unit.
+    /// Logs a message from init about a unit.
     pub(super) fn tell(&mut self, unit: &str, message: &str) {
         self.write(unit, "systemd", 1, message);
     }
 }
 
-/// Takes a `<N>` prefix off (sd-daemon(3)).
+/// Splits off the `<N>` priority prefix (sd-daemon(3)).
 fn priority(message: &str) -> (u8, &str) {
     let bytes = message.as_bytes();
     match bytes {
@@ -143,7 +143,7 @@ fn priority(message: &str) -> (u8, &str) {
     }
 }
 
-/// Reads the journal from its beginning, and then what is added.
+/// Reads the journal from the beginning, including entries appended later.
 pub(super) struct Reader {
     files: Vec<BufReader<fs::File>>,
     partial: String,
@@ -185,7 +185,7 @@ impl Reader {
         }
     }
 
-    /// Goes on with a new file if the journal has begun one.
+    /// Switches to the new file after a rotation.
     pub(super) fn follow_rotation(&mut self) {
         use std::os::unix::fs::MetadataExt as _;
         let Some(file) = self.files.last_mut() else {

@@ -68,7 +68,7 @@ pub(crate) fn run(args: &[OsString]) -> ExitCode {
     ExitCode::SUCCESS
 }
 
-/// The boot that many after the first, or before the last one.
+/// The boot ID for `-b OFFSET`: 1 is the first boot, 0 the current one, -1 the previous one.
 fn boot_at(offset: i64) -> Result<String, String> {
     let mut boots: Vec<String> = Vec::new();
     let mut reader = Reader::open();
@@ -93,7 +93,7 @@ fn boot_at(offset: i64) -> Result<String, String> {
 
 /// The value of a field of an entry, as `-o json` names it.
 fn field(entry: &Entry, name: &str) -> Option<String> {
-    // What init says about a unit is no message of the unit's.
+    // Messages from init about a unit have `UNIT` instead of `_SYSTEMD_UNIT`.
     let own = entry.pid != 1;
     match name {
         "_SYSTEMD_UNIT" if own => Some(entry.unit.clone()),
@@ -120,7 +120,7 @@ fn has_fields(entry: &Entry, wanted: &[(String, String)]) -> bool {
 
 fn matches(entry: &Entry, options: &Options, boot: Option<&str>) -> bool {
     let of_unit = |wanted: &String| super::words::matches(wanted, &entry.unit);
-    // The kernel is the host's, and so are its messages: none is in a node's journal.
+    // The kernel belongs to the host, so a node's journal has no kernel messages.
     !options.kernel
         && (options.units.is_empty() || options.units.iter().any(of_unit))
         && has_fields(entry, &options.fields)
@@ -220,7 +220,7 @@ fn follow(reader: &mut Reader, options: &Options, host: &str) -> ExitCode {
     }
 }
 
-/// Through `less`, as journalctl does, when a person looks.
+/// Pages long output through `less` on a terminal, like journalctl.
 fn print_paged(text: &str, options: &Options) {
     use std::io::IsTerminal as _;
     if !options.no_pager && io::stdout().is_terminal() && text.lines().count() > 20 {

@@ -1,5 +1,5 @@
-//! Process 1 of a node: it reaps, runs services as systemd does, keeps their
-//! journal and answers `systemctl`.
+//! A node's init: reaps orphans, runs services like systemd, writes the journal and serves
+//! `systemctl`.
 
 mod journal;
 mod journalctl;
@@ -43,17 +43,17 @@ pub(crate) use journalctl::run as run_journalctl;
 pub(crate) use power::run as run_power;
 pub(crate) use systemctl::{run as run_systemctl, run_service};
 
-/// Where services say READY=1.
+/// The socket for sd_notify(3).
 pub(crate) const NOTIFY_SOCKET: &str = "/run/systemd/notify";
 /// How long services may take to stop when the node goes down.
 const SHUTDOWN_LIMIT: Duration = Duration::from_secs(5);
-/// How long what is left may take to end after SIGTERM.
+/// How long the remaining processes get to exit after SIGTERM.
 const LAST_LIMIT: Duration = Duration::from_millis(1500);
 
 struct Init {
     manager: Manager,
     waiters: Vec<Waiter>,
-    /// When the node has to be down, and whether it is to boot again.
+    /// During shutdown: the deadline, and whether to reboot.
     shutdown: Option<(Instant, bool)>,
     /// The process that listens for `ssh`.
     sshd: Option<(i32, Instant)>,
@@ -62,11 +62,8 @@ struct Init {
 /// Enables a unit of the specification, before init runs.
 pub(crate) fn enable_at_first_boot(name: &str) -> Result<()> {
     let name = unit::full_name(name);
-    let unit = Unit::load(&name)?.ok_or_else(|| {
-        Error::Unit(format!(
-            "unit {name} is to be enabled, but there is no such file"
-        ))
-    })?;
+    let unit = Unit::load(&name)?
+        .ok_or_else(|| Error::Unit(format!("could not enable {name}: no such unit file")))?;
     for (link, target) in enabling_links(&unit) {
         if let Some(parent) = link.parent() {
             fs::create_dir_all(parent).context("enable a unit")?;
@@ -77,7 +74,7 @@ pub(crate) fn enable_at_first_boot(name: &str) -> Result<()> {
     Ok(())
 }
 
-/// The links that make a unit enabled, and where they lead.
+/// The symlinks that enable a unit, with their targets.
 fn enabling_links(unit: &Unit) -> Vec<(std::path::PathBuf, std::path::PathBuf)> {
     let base = Path::new("/etc/systemd/system");
     let of = |targets: &[String], kind: &str| -> Vec<_> {
@@ -122,7 +119,7 @@ fn serve() -> Result<u8> {
     mask.thread_block().context("watch for signals")?;
     let signals = SignalFd::with_flags(&mask, SfdFlags::SFD_CLOEXEC | SfdFlags::SFD_NONBLOCK)
         .context("watch for signals")?;
-    fs::create_dir_all("/run/systemd/system").context("make /run/systemd")?;
+    fs::create_dir_all("/run/systemd/system").context("create /run/systemd")?;
     let listener = UnixListener::bind(CONTROL_SOCKET).context("listen for systemctl")?;
     let notify = UnixDatagram::bind(NOTIFY_SOCKET).context("listen for services")?;
     let everyone = std::os::unix::fs::PermissionsExt::from_mode(0o666);
@@ -157,7 +154,7 @@ fn serve() -> Result<u8> {
     }
 }
 
-/// Starts the process that listens for `ssh`. A node without it is still a node.
+/// Starts the `ssh` server. The node still boots if that fails.
 fn start_sshd() -> Option<(i32, Instant)> {
     use std::os::unix::process::CommandExt as _;
     let null = || std::process::Stdio::null();
@@ -183,7 +180,7 @@ fn end_all() {
             Ok(_) => {}
         }
     }
-    // What is left ends with process 1.
+    // Any survivors die with PID 1.
 }
 
 impl Init {
@@ -233,7 +230,7 @@ impl Init {
 
     fn limit(&self) -> PollTimeout {
         let shutdown = self.shutdown.map(|(limit, _)| limit);
-        // While processes that are not children are waited for, look again.
+        // Poll while services are stopping, since not all their processes are our children.
         let stopping = self
             .manager
             .services
@@ -269,7 +266,7 @@ impl Init {
             }
         }
         for end in ends {
-            // One that ends at once has no port to listen on: leave it.
+            // Restart sshd unless it exited at once, which means that its port is taken.
             if let Some((pid, since)) = self.sshd
                 && pid == end.pid
             {

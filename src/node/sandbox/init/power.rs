@@ -6,8 +6,7 @@ use std::process::ExitCode;
 
 use super::protocol::{Request, Response, ask};
 
-/// Asks process 1 to end or to boot again. Returns at once; the node goes down
-/// under the caller.
+/// Asks init to power off or reboot, and returns without waiting.
 pub(crate) fn run(args: &[OsString]) -> ExitCode {
     let words: Vec<String> = args
         .iter()

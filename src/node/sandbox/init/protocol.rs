@@ -1,4 +1,4 @@
-//! What `systemctl` and process 1 say to each other.
+//! The protocol between `systemctl` and init.
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::os::unix::net::UnixStream;
@@ -9,10 +9,10 @@ use super::manager::Outcome;
 use super::service::End;
 use crate::error::{Context as _, Result};
 
-/// Where `systemctl` asks.
+/// Init's control socket.
 pub(super) const CONTROL_SOCKET: &str = "/run/kubedrill/init.sock";
 
-/// What `systemctl` asks for, one line of JSON a connection.
+/// A request from `systemctl`: one line of JSON per connection.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum Request {
     /// `start`, `stop`, `restart`, `try-restart`, `reload`, `reload-or-restart`.
@@ -29,11 +29,11 @@ pub(super) enum Request {
         units: Vec<String>,
     },
     DaemonReload,
-    /// No names: all that are loaded.
+    /// An empty list means all loaded units.
     Show {
         units: Vec<String>,
     },
-    /// Whether to boot again.
+    /// Power off or reboot.
     Shutdown {
         reboot: bool,
     },
@@ -48,7 +48,7 @@ pub(super) enum Response {
     Ok,
 }
 
-/// What is known of a unit.
+/// A unit's settings and current state.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(super) struct Info {
     pub(super) description: String,
@@ -71,7 +71,7 @@ pub(super) struct Info {
     pub(super) result: String,
     pub(super) last_main: Option<End>,
     pub(super) start_command: String,
-    /// Environment=, and the files of EnvironmentFile= with whether each may be absent.
+    /// Environment=. Each entry of `environment_files` is a path and whether it is optional.
     pub(super) environment: Vec<(String, String)>,
     pub(super) environment_files: Vec<(String, bool)>,
     pub(super) last_control: Option<(String, End)>,
@@ -80,8 +80,8 @@ pub(super) struct Info {
     pub(super) processes: Vec<i32>,
     pub(super) outdated: bool,
     pub(super) refused: Option<String>,
-    /// Of a timer: what it starts, and the microseconds since 1970 at which it will and did;
-    /// 0 for never.
+    /// For a timer: the unit it starts. `next` and `last` are its trigger times in microseconds
+    /// since 1970; 0 means never.
     pub(super) triggers: String,
     pub(super) next: i64,
     pub(super) last: i64,
@@ -89,9 +89,9 @@ pub(super) struct Info {
     pub(super) restart_in: Option<u64>,
 }
 
-/// Asks process 1, from an applet.
+/// Sends a request to init and waits for the response.
 pub(super) fn ask(request: &Request) -> Result<Response> {
-    let what = "reach process 1 of this node";
+    let what = "reach this node's init";
     let stream = UnixStream::connect(CONTROL_SOCKET).context(what)?;
     let mut line = serde_json::to_vec(request).context(what)?;
     line.push(b'\n');
@@ -100,5 +100,5 @@ pub(super) fn ask(request: &Request) -> Result<Response> {
     BufReader::new(&stream)
         .read_line(&mut answer)
         .context(what)?;
-    serde_json::from_str(&answer).context("understand process 1 of this node")
+    serde_json::from_str(&answer).context("parse the response from init")
 }

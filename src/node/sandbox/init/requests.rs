@@ -1,4 +1,4 @@
-//! Process 1 answers `systemctl`.
+//! Init's handling of `systemctl` requests.
 
 use std::collections::HashSet;
 use std::io::{BufRead as _, BufReader, Write as _};
@@ -178,7 +178,7 @@ impl Init {
         })
     }
 
-    /// Answers those whose jobs have all come to an end.
+    /// Responds to the clients whose jobs have all finished.
     pub(super) fn answer_waiters(&mut self) {
         let services = &self.manager.services;
         let over = |name: &String| {
@@ -231,7 +231,7 @@ impl Waiter {
 fn send(mut stream: &UnixStream, response: &Response) {
     if let Ok(mut line) = serde_json::to_vec(response) {
         line.push(b'\n');
-        // One who no longer listens is no trouble of ours.
+        // The client may have disconnected.
         let _ = stream.write_all(&line);
     }
 }

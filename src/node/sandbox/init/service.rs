@@ -1,4 +1,4 @@
-//! One service: its state and the processes that it is made of.
+//! A service's state and processes.
 
 use std::collections::VecDeque;
 use std::fs;
@@ -19,13 +19,12 @@ use crate::enter::{self, Plan, User};
 use crate::error::{Context as _, Error, Result};
 use crate::sys;
 
-/// Where a service is in its life; systemd's sub-states.
+/// A service's phase, corresponding to systemd's sub-states.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Phase {
     Dead,
     StartPre(usize),
-    /// The main program runs but is not started yet; for `oneshot` the index of
-    /// its command.
+    /// The main program is running but not yet ready. For `oneshot`, the index of the command.
     Start(usize),
     StartPost(usize),
     Running,
@@ -36,7 +35,7 @@ pub(super) enum Phase {
     StopKill,
     AutoRestart,
     Failed,
-    /// A timer that waits for its moment.
+    /// A timer waiting for its next trigger.
     Waiting,
 }
 
@@ -72,12 +71,12 @@ impl Phase {
         }
     }
 
-    /// Whether nothing of it runs, or is to run.
+    /// Whether the service is stopped, with no restart pending.
     pub(super) fn is_idle(self) -> bool {
         matches!(self, Phase::Dead | Phase::Failed)
     }
 
-    /// Whether a start or a stop has come to its end.
+    /// Whether no start, stop or reload is in progress.
     pub(super) fn is_settled(self) -> bool {
         matches!(
             self,
@@ -86,7 +85,7 @@ impl Phase {
     }
 }
 
-/// The end of a process, as systemd words it.
+/// How a process exited, in systemd's terms.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct End {
     pub(super) pid: i32,
@@ -115,7 +114,7 @@ impl End {
         }
     }
 
-    /// Exit status 0 or a signal that asks for a clean end.
+    /// Whether systemd counts this as a clean exit: status 0, or one of four signals.
     pub(super) fn is_clean(&self) -> bool {
         if self.code == "exited" {
             return self.status == 0;
@@ -123,7 +122,7 @@ impl End {
         [libc::SIGHUP, libc::SIGINT, libc::SIGTERM, libc::SIGPIPE].contains(&self.status)
     }
 
-    /// As `systemctl status` writes it: a signal by its name alone.
+    /// The format of `systemctl status`, which gives signals by name only.
     pub(super) fn short(&self) -> String {
         if self.code == "exited" {
             return self.words();
@@ -161,14 +160,14 @@ impl End {
     }
 }
 
-/// A service and what is known of it.
+/// A unit and its runtime state.
 pub(super) struct Service {
     pub(super) unit: Unit,
     pub(super) phase: Phase,
     /// Microseconds since 1970 at which the phase's ActiveState began.
     pub(super) since: i64,
     pub(super) main: Option<i32>,
-    /// ExecStartPre and its like.
+    /// The PID of the control process, such as ExecStartPre.
     pub(super) control: Option<i32>,
     /// systemd's Result.
     pub(super) result: &'static str,
@@ -178,24 +177,23 @@ pub(super) struct Service {
     pub(super) last_control: Option<(String, End)>,
     pub(super) restarts: u32,
     pub(super) started: VecDeque<Instant>,
-    /// When the present phase has taken too long, or the restart is due.
+    /// When the current phase times out, or the restart or timer is due.
     pub(super) deadline: Option<Instant>,
-    /// It came up since its last start, whatever it came to afterwards.
+    /// Whether it has become active since its last start.
     pub(super) was_up: bool,
-    /// A start follows the stop.
+    /// Whether to start again once it has stopped.
     pub(super) again: bool,
-    /// Someone wants it stopped: it is not to be restarted.
+    /// Whether a stop was requested, which suppresses Restart=.
     pub(super) stopping: bool,
     pub(super) status: String,
-    /// When it was set going last, and when it came to its end.
+    /// When it last started; `ended` is when it last stopped.
     pub(super) begun: Option<Instant>,
     pub(super) ended: Option<Instant>,
-    /// Of a timer: when it was started, when its next moment was set, and when it elapsed
-    /// last.
+    /// For a timer: when it was started, last scheduled (`set`) and last fired (`elapsed`).
     pub(super) armed: Option<Instant>,
     pub(super) set: Option<Instant>,
     pub(super) elapsed: Option<Instant>,
-    /// When it elapsed last, and when it will next, in microseconds since 1970; 0 for never.
+    /// A timer's last and next trigger, in microseconds since 1970; 0 means never.
     pub(super) last_trigger: i64,
     pub(super) next_trigger: i64,
 }
@@ -247,7 +245,7 @@ impl Service {
         self.phase = phase;
     }
 
-    /// Whether the failure of the main program that runs, or ran last, counts as success.
+    /// Whether the current or last ExecStart has the `-` prefix, which ignores failure.
     pub(super) fn may_fail(&self) -> bool {
         let index = match self.phase {
             Phase::Start(index) => index,
@@ -257,7 +255,7 @@ impl Service {
         command.is_some_and(|command| command.ignore_failure)
     }
 
-    /// The name under which its output is kept.
+    /// The syslog identifier for its output.
     pub(super) fn identifier(&self, command: &Command) -> String {
         self.unit.identifier.clone().unwrap_or_else(|| {
             let program = Path::new(command.words.first().map_or("", String::as_str));
@@ -292,7 +290,7 @@ impl Service {
         if let Some(main) = self.main {
             env.push(("MAINPID".to_owned(), main.to_string()));
         }
-        // The last one of a name counts.
+        // The last assignment to a name wins.
         let mut seen = Vec::new();
         env.reverse();
         env.retain(|(name, _)| {
@@ -305,7 +303,7 @@ impl Service {
         Ok(env)
     }
 
-    /// What must be there is looked for before anything is forked, as systemd does.
+    /// Checks the required environment files before forking, as systemd does.
     fn check_environment_files(&self) -> Result<()> {
         for (path, optional) in &self.unit.environment_files {
             if let (Err(error), false) = (fs::File::open(path), optional) {
@@ -323,7 +321,7 @@ impl Service {
     /// on which its output arrives.
     pub(super) fn spawn(&self, command: &Command) -> Result<(i32, OwnedFd)> {
         self.check_environment_files()?;
-        let (ours, theirs) = nix::unistd::pipe2(OFlag::O_CLOEXEC).context("make a pipe")?;
+        let (ours, theirs) = nix::unistd::pipe2(OFlag::O_CLOEXEC).context("create a pipe")?;
         let Some(pid) = sys::fork_into(CloneFlags::empty()).context("fork")? else {
             drop(ours);
             let (status, text) = self.become_process(command, &theirs);
@@ -334,7 +332,7 @@ impl Service {
         Ok((pid, ours))
     }
 
-    /// Runs in the fork; returns what went wrong with systemd's status for it.
+    /// Runs in the forked child. Returns only on failure, with systemd's exit status for it.
     fn become_process(&self, command: &Command, output: &OwnedFd) -> (i32, String) {
         let _ = nix::unistd::setsid();
         let streams = || -> Result<()> {
@@ -377,7 +375,7 @@ impl Service {
             Err(error) => return (1, format!("Failed to load environment files: {error}")),
         };
         if let Some(limit) = self.unit.open_files {
-            // Above the hard limit only a real root may go.
+            // Only real root can exceed the hard limit.
             let _ = setrlimit(Resource::RLIMIT_NOFILE, limit, limit);
         }
         for path in &self.unit.directories {
@@ -443,8 +441,8 @@ fn find_group(name: &str) -> Option<u32> {
         .or_else(|| name.parse().ok())
 }
 
-/// The processes of the sessions that were begun by `leaders`: a service's, as
-/// each of its commands begins one.
+/// The processes in the sessions `leaders`. Each command of a service starts its own session, so
+/// sessions take the place of cgroups.
 pub(super) fn members(leaders: &[i32]) -> Vec<i32> {
     let Ok(entries) = fs::read_dir("/proc") else {
         return Vec::new();

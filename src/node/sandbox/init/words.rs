@@ -1,8 +1,8 @@
-//! Words, variables and time spans of unit files.
+//! Unit file syntax: quoting, variables, globs and time spans.
 
 use std::time::Duration;
 
-/// Words with quotes and backslashes as systemd splits them.
+/// Splits text into words, with systemd's rules for quotes and backslashes.
 pub(super) fn split_words(text: &str) -> Vec<String> {
     let mut words = Vec::new();
     let mut word: Option<String> = None;
@@ -33,8 +33,8 @@ pub(super) fn split_words(text: &str) -> Vec<String> {
     words
 }
 
-/// Short options in one word, one by one, the last with its argument if it is one of
-/// `with_argument`: `-xeu kubelet`, `-n20`. `None` if the word is anything else.
+/// Splits bundled short options such as `-xeu` or `-n20`. A letter in `with_argument` takes the
+/// rest as its value. `None` if `word` isn't a bundle.
 pub(super) fn apart(word: &str, with_argument: &str) -> Option<Vec<String>> {
     let letters = word
         .strip_prefix('-')
@@ -56,7 +56,7 @@ pub(super) fn apart(word: &str, with_argument: &str) -> Option<Vec<String>> {
     Some(parts)
 }
 
-/// Replaces `$NAME` (a word of its own becomes several) and `${NAME}`.
+/// Expands `${NAME}`, and a standalone `$NAME`, whose value is split into words.
 pub(super) fn replace_variables(words: &[String], env: &[(String, String)]) -> Vec<String> {
     let value = |name: &str| {
         env.iter()
@@ -119,12 +119,12 @@ pub(super) fn parse_environment_file(text: &str) -> Vec<(String, String)> {
         .collect()
 }
 
-/// Whether a name stands for all that it matches.
+/// Whether a name is a glob.
 pub(super) fn is_pattern(name: &str) -> bool {
     name.contains(['*', '?', '['])
 }
 
-/// Whether a name is matched as by fnmatch(3).
+/// Matches a glob, like fnmatch(3).
 pub(super) fn matches(pattern: &str, name: &str) -> bool {
     let mut rest = pattern.chars();
     let Some(first) = rest.next() else {
@@ -166,7 +166,7 @@ fn in_class(class: &str, letter: char) -> bool {
     within != negated
 }
 
-/// A limit in time: `infinity` and 0 are none.
+/// Parses a timeout; `infinity` and 0 mean none.
 pub(super) fn limit(value: &str) -> Option<Duration> {
     duration(value).filter(|limit| !limit.is_zero())
 }

@@ -1,5 +1,5 @@
-//! `/etc` of a node: what is copied from the host, by an allow-list, and what is
-//! the node's own. Nothing that only root of the host may read gets in.
+//! Builds a node's `/etc` from generated files and an allowlist of the host's. Only world-readable
+//! files are copied.
 
 use std::fs;
 use std::net::Ipv4Addr;
@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use crate::spec::{Account, NodeSpec};
 
-/// Files and directories that make the host's programs work as they do there.
+/// The configuration that the host's programs need in order to work on a node.
 const ALLOWED: [&str; 41] = [
     "adduser.conf",
     "bash.bashrc",
@@ -54,12 +54,10 @@ const ALLOWED: [&str; 41] = [
     "wgetrc",
 ];
 
-/// What a node sees of the host itself, being large: what the names of many programs stand
-/// for, and whom the world trusts.
+/// Large directories that are mounted instead of copied: alternatives and CA certificates.
 pub(super) const SHARED: [&str; 3] = ["alternatives", "pki/ca-trust/extracted", "ssl/certs"];
 
-/// Copies what is allowed. A file that cannot be read is left out: none is
-/// needed for a node to boot.
+/// Copies the allowed files. Unreadable ones are skipped, since a node can boot without them.
 pub(super) fn copy_from_host(etc: &OwnedFd) {
     let host = PathBuf::from(format!("/proc/self/fd/{}", etc.as_raw_fd()));
     let own = Path::new("/etc");
@@ -89,7 +87,7 @@ pub(super) fn copy_from_host(etc: &OwnedFd) {
             lines.insert(0, root.to_owned());
         }
         let _ = fs::write(own.join(name), lines.join("\n") + "\n");
-        // Nobody has a password here; tools that add users want the files.
+        // Nobody has a password, but tools such as useradd need the shadow files.
         let shadow = lines
             .iter()
             .filter_map(|line| line.split(':').next())
@@ -130,7 +128,7 @@ fn copy(from: &Path, to: &Path, depth: u32) {
     }
 }
 
-/// System users stay, the host's people do not.
+/// Keeps system users and drops personal accounts.
 fn keep_user(line: &str) -> Option<String> {
     let mut fields: Vec<&str> = line.split(':').collect();
     if fields.len() != 7 {
@@ -146,7 +144,7 @@ fn keep_user(line: &str) -> Option<String> {
     Some(fields.join(":"))
 }
 
-/// System groups stay, without members.
+/// Keeps system groups, without their members.
 fn keep_group(line: &str) -> Option<String> {
     let mut fields: Vec<&str> = line.split(':').collect();
     if fields.len() != 4 {
@@ -183,7 +181,7 @@ pub(super) fn add_user(account: &Account) -> std::io::Result<()> {
     Ok(())
 }
 
-/// `/etc/hosts`: the node itself, its neighbours, what the lab adds.
+/// `/etc/hosts`: all nodes, plus the specification's extra entries.
 pub(super) fn hosts(node: &NodeSpec, nodes: &[NodeSpec]) -> String {
     let mut text =
         String::from("127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback\n");

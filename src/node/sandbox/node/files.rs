@@ -1,4 +1,4 @@
-//! The files of a node: those of its first boot, those of every boot.
+//! Writes a node's files, on its first boot and on later ones.
 
 use std::fs;
 use std::io::{Read as _, Write as _};
@@ -61,8 +61,7 @@ if [ -n "$BASH_VERSION" ] && [ -r ~/.bashrc ]; then
 fi
 "#;
 
-/// Writes what the node needs. The process's root is the node's, and nothing of
-/// the host is reachable any more.
+/// Writes the node's files. Runs after `pivot_root`, when the host is no longer reachable.
 pub(super) fn write_all(plan: &Plan<'_>, first_boot: bool) -> Result<()> {
     for (path, mode) in DIRECTORIES {
         ensure_dir(Path::new(path), mode)?;
@@ -78,7 +77,7 @@ pub(super) fn write_all(plan: &Plan<'_>, first_boot: bool) -> Result<()> {
         put(&File::new("/etc/hosts", etc::hosts(node, plan.nodes)))?;
         put(&File::new(
             "/etc/resolv.conf",
-            "# No name server: the lab has no way out.\n",
+            "# No name server: the lab has no internet access.\n",
         ))?;
         put(&File::new("/etc/fstab", ""))?;
         put(&File::new(
@@ -97,7 +96,7 @@ pub(super) fn write_all(plan: &Plan<'_>, first_boot: bool) -> Result<()> {
             if directory.uid != 0 {
                 let owner = Some(directory.uid);
                 std::os::unix::fs::chown(&directory.path, owner, owner)
-                    .with_context(|| format!("give {} away", directory.path.display()))?;
+                    .with_context(|| format!("change the owner of {}", directory.path.display()))?;
             }
         }
         for file in &node.files {
@@ -107,7 +106,7 @@ pub(super) fn write_all(plan: &Plan<'_>, first_boot: bool) -> Result<()> {
         for unit in &node.units {
             crate::init::enable_at_first_boot(unit)?;
         }
-        // What was taken off a machine does not come back by a reboot.
+        // Only on the first boot, so that a reboot doesn't bring back deleted programs.
         link_applets(&node.applets)?;
         link_applets(&lacking())?;
     }
@@ -118,7 +117,7 @@ pub(super) fn write_all(plan: &Plan<'_>, first_boot: bool) -> Result<()> {
     Ok(())
 }
 
-/// Only root's files can be made where no other user is mapped.
+/// Rejects an owner other than root if no other user is mapped.
 fn refuse_foreign_owner(plan: &Plan<'_>, path: &Path, uid: u32) -> Result<()> {
     if uid == 0 || plan.has_users {
         return Ok(());
@@ -131,7 +130,7 @@ fn refuse_foreign_owner(plan: &Plan<'_>, path: &Path, uid: u32) -> Result<()> {
     )))
 }
 
-/// Puts applets into PATH. A foreign binary of the same name goes first.
+/// Links applets into PATH. A replacement binary of the same name takes precedence.
 fn link_applets(names: &[String]) -> Result<()> {
     let directory = Path::new("/usr/local/bin");
     ensure_dir(directory, 0o755)?;
@@ -147,7 +146,7 @@ fn link_applets(names: &[String]) -> Result<()> {
     Ok(())
 }
 
-/// Applets that stand for programs which the host has not.
+/// The procps programs that the host lacks, for which nodes get our applets.
 fn lacking() -> Vec<String> {
     let names = crate::procps::NAMES.into_iter();
     names
@@ -156,7 +155,7 @@ fn lacking() -> Vec<String> {
         .collect()
 }
 
-/// What an applet's name stands for within a node.
+/// The binary that provides an applet on a node.
 pub(crate) fn applet_target(name: &str) -> PathBuf {
     let foreign = Path::new(LIBRARY).join("bin").join(name);
     if foreign.exists() {
@@ -166,7 +165,7 @@ pub(crate) fn applet_target(name: &str) -> PathBuf {
     }
 }
 
-/// Writes a file below the root of this process, replacing what is there.
+/// Atomically creates or replaces a file under this process's root.
 pub(crate) fn put(file: &File) -> Result<()> {
     let what = || format!("write {}", file.path.display());
     if !file.path.is_absolute() {
@@ -203,6 +202,6 @@ fn machine_id() -> Result<String> {
     let mut bytes = [0u8; 16];
     fs::File::open("/dev/urandom")
         .and_then(|mut random| random.read_exact(&mut bytes))
-        .context("make a machine id")?;
+        .context("create a machine id")?;
     Ok(bytes.iter().map(|byte| format!("{byte:02x}")).collect())
 }

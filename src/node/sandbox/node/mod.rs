@@ -1,5 +1,5 @@
-//! A node from its first process to its init: mounts, files, then its own user
-//! namespace, in which it can undo none of that.
+//! Boots a node: sets up its mounts and files, enters a nested user namespace that can't undo those
+//! mounts, and executes init.
 
 mod etc;
 mod files;
@@ -23,28 +23,28 @@ use crate::sys;
 pub(crate) use files::{applet_target, put};
 pub(crate) use mounts::{bind, ensure_dir, ensure_target, open_path, path_of, remount_bind};
 
-/// Where kubedrill and the foreign binaries are in a node.
+/// The directory of kubedrill and the replacement binaries on a node.
 pub(crate) const LIBRARY: &str = "/usr/local/lib/kubedrill";
 /// The program within [`LIBRARY`].
 pub(crate) const PROGRAM: &str = "/usr/local/lib/kubedrill/kubedrill";
-/// The descriptor on which a node's init answers to the fabric.
+/// The descriptor on which init tells the fabric that it is ready.
 pub(crate) const READY_FD: i32 = 3;
 
-/// What the builder of a node knows.
+/// Everything needed to build a node.
 pub(crate) struct Plan<'a> {
     pub(crate) node: &'a NodeSpec,
     /// Every node, for `/etc/hosts`.
     pub(crate) nodes: &'a [NodeSpec],
     pub(crate) subnet: Subnet,
-    /// Where the fabric has gathered what nodes need from the host.
+    /// The staging directory, with what nodes need from the host.
     pub(crate) stage: &'a Path,
-    /// Whether other users than root exist.
+    /// Whether users other than root are mapped.
     pub(crate) has_users: bool,
-    /// What all users of all nodes may run together.
+    /// The process limit across all users of all nodes.
     pub(crate) max_processes: u64,
 }
 
-/// The host's things, opened before the host's tree is left.
+/// Host paths, opened before `pivot_root` makes them unreachable.
 struct HostSide {
     /// `nodes/NAME` of the session.
     dir: OwnedFd,
@@ -52,7 +52,7 @@ struct HostSide {
     usr: OwnedFd,
     etc: OwnedFd,
     program: OwnedFd,
-    /// Foreign binaries with the names that they get.
+    /// Replacement binaries, with their names on the node.
     binaries: Vec<(String, OwnedFd)>,
     binds: Vec<OwnedFd>,
     devices: Vec<(&'static str, OwnedFd)>,
@@ -61,9 +61,10 @@ struct HostSide {
     directories: Vec<(String, OwnedFd)>,
 }
 
-/// The life of a node's first process up to the exec of its init. It speaks
-/// over `channel` with the fabric: one byte out when its user namespace waits
-/// for a map, one byte in when map and link are there. Returns only an error.
+/// Sets up the node in the forked child and executes its init. Returns only on failure.
+///
+/// It sends one byte on `channel` when its user namespace needs a map, and receives one when the
+/// map and the network interface are ready.
 pub(crate) fn become_node(plan: &Plan<'_>, channel: &OwnedFd) -> Error {
     match build(plan).and_then(|()| enter_own_namespaces(plan, channel)) {
         Ok(()) => exec_init(channel),
@@ -80,24 +81,23 @@ fn build(plan: &Plan<'_>) -> Result<()> {
     bind(&root, &root, false)?;
     remount_bind(&root, libc::MS_NOSUID | libc::MS_NODEV)?;
     chdir(&root).context("enter the node's root")?;
-    pivot_root(".", ".").context("make the node's tree its root")?;
+    pivot_root(".", ".").context("change to the node's root")?;
 
-    // From here on "/" is the node's, which its user may have filled with
-    // symbolic links: they lead nowhere else. The host's tree is reachable
-    // through the descriptors of `host` only.
+    // From here on, "/" is the node's, so symlinks that a student has planted can't escape it. The
+    // host is reachable only through the descriptors in `host`.
     mounts::mount_all(&host, plan)?;
     if first_boot {
         etc::copy_from_host(&host.etc);
     }
     fchdir(host.old_root.as_fd()).context("find the host's root")?;
-    umount2(".", MntFlags::MNT_DETACH).context("leave the host's tree")?;
+    umount2(".", MntFlags::MNT_DETACH).context("detach the host's file system")?;
     chdir("/").context("enter the node's root")?;
-    let marker = host.dir.try_clone().context("keep the node's directory")?;
+    let marker = host.dir.try_clone().context("duplicate a descriptor")?;
     drop(host);
     files::write_all(plan, first_boot)?;
     if first_boot {
         let path = format!("/proc/self/fd/{}/booted", marker.as_raw_fd());
-        fs::write(path, "").context("note the node's first boot")?;
+        fs::write(path, "").context("record the node's first boot")?;
     }
     drop(marker);
     Ok(())
@@ -154,11 +154,11 @@ fn open_host_side(plan: &Plan<'_>) -> Result<HostSide> {
 }
 
 fn enter_own_namespaces(plan: &Plan<'_>, channel: &OwnedFd) -> Result<()> {
-    // The kernel holds it against the new user namespace as a whole: each user's own limit
-    // is none where users can be had in plenty.
+    // Set before `unshare`, this limit applies to the new user namespace as a whole. A per-user
+    // limit alone is useless when root can create more users.
     sys::limit_processes(plan.max_processes);
-    // The mounts that this namespace copies become locked: root of the node can
-    // neither uncover what they hide nor make the read-only ones writable.
+    // The new namespace locks the mounts it inherits: the node's root can neither unmount them nor
+    // make read-only ones writable.
     unshare(
         CloneFlags::CLONE_NEWUSER
             | CloneFlags::CLONE_NEWNS
@@ -167,24 +167,24 @@ fn enter_own_namespaces(plan: &Plan<'_>, channel: &OwnedFd) -> Result<()> {
             | CloneFlags::CLONE_NEWIPC
             | CloneFlags::CLONE_NEWCGROUP,
     )
-    .context("make the node's namespaces")?;
-    sys::set_dumpable(true).context("stay readable for the fabric")?;
-    let mut stream = fs::File::from(channel.try_clone().context("keep the channel")?);
+    .context("create the node's namespaces")?;
+    sys::set_dumpable(true).context("set the dumpable flag")?;
+    let mut stream = fs::File::from(channel.try_clone().context("duplicate the channel")?);
     stream.write_all(b"u").context("ask for a user map")?;
     let mut byte = [0];
     std::io::Read::read_exact(&mut stream, &mut byte).context("wait for a user map")?;
     crate::enter::become_root().context("become root of the node")?;
     nix::unistd::sethostname(&plan.node.name).context("set the host name")?;
-    let netlink = Netlink::open().context("speak to the node's network")?;
-    netlink.up("lo").context("switch the loopback link on")?;
+    let netlink = Netlink::open().context("open a netlink socket on the node")?;
+    netlink.up("lo").context("bring up lo")?;
     netlink
         .add_address("eth0", plan.node.address, plan.subnet.prefix)
         .context("give the node its address")?;
-    netlink.up("eth0").context("switch the node's link on")?;
+    netlink.up("eth0").context("bring up eth0")?;
     netlink
         .add_default_route("eth0", plan.subnet.gateway())
         .context("give the node its default route")?;
-    // Over the one that shows the fabric's links; where it is refused, that one stays.
+    // Mount over the sysfs that shows the fabric's interfaces. On failure, that one stays.
     let _ = mounts::mount_sys();
     // Lets `ping` work for every user; an older kernel may refuse it.
     let _ = fs::write("/proc/sys/net/ipv4/ping_group_range", "0 0");
@@ -204,11 +204,11 @@ fn exec_init(channel: &OwnedFd) -> Error {
         nix::unistd::dup2_stdout(&log).context("set init's output")?;
         nix::unistd::dup2_stderr(&log).context("set init's output")?;
         sys::move_to(channel, READY_FD).context("pass the channel on")?;
-        sys::close_on_exec_from(READY_FD + 1).context("close what init must not have")?;
+        sys::close_on_exec_from(READY_FD + 1).context("close inherited descriptors")?;
         sys::leave_keyring().context("leave the host's keyring")?;
         sys::limit_node_process();
         sys::reset_signals();
-        let program = CString::new(PROGRAM).context("name init")?;
+        let program = CString::new(PROGRAM).context("encode the path of init")?;
         let argv = [program.clone(), c"sandbox-init".to_owned()];
         let env = [
             c"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin".to_owned(),

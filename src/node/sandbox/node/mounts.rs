@@ -17,12 +17,12 @@ use crate::sys;
 /// The devices of the host that a node sees.
 pub(super) const DEVICES: [&str; 6] = ["null", "zero", "full", "random", "urandom", "tty"];
 
-/// As statvfs(3) has it; the crate `libc` knows it for glibc alone. With musl it is never
-/// told, and the kernel keeps what is not mentioned.
+/// From statvfs(3); the `libc` crate defines it only for glibc. With musl the flag is never
+/// reported, and the kernel then keeps the current setting.
 const ST_RELATIME: libc::c_ulong = 4096;
 
-/// Directories of `/usr` that are made beforehand in the overlay's upper layer:
-/// one that belongs to the host's root takes no new files.
+/// Directories in `/usr` to create in the overlay's upper layer beforehand. Otherwise they would
+/// belong to the host's root and not be writable.
 const OWN_DIRECTORIES: [&str; 12] = [
     "bin",
     "sbin",
@@ -38,7 +38,7 @@ const OWN_DIRECTORIES: [&str; 12] = [
     "local/lib/kubedrill",
 ];
 
-/// Opens a path of the host without reading it.
+/// Opens a path with `O_PATH`.
 pub(crate) fn open_path(path: &Path) -> Result<OwnedFd> {
     nix::fcntl::open(path, OFlag::O_PATH | OFlag::O_CLOEXEC, Mode::empty())
         .with_context(|| format!("open {}", path.display()))
@@ -49,8 +49,7 @@ pub(crate) fn path_of(fd: &OwnedFd) -> PathBuf {
     PathBuf::from(format!("/proc/self/fd/{}", fd.as_raw_fd()))
 }
 
-/// Makes a directory with exactly this mode; what else has that name (a file, a
-/// symbolic link) is removed.
+/// Creates a directory with exactly this mode, unless one exists. Replaces a file or symlink.
 pub(crate) fn ensure_dir(path: &Path, mode: u32) -> Result<()> {
     match fs::symlink_metadata(path) {
         Ok(found) if found.is_dir() => return Ok(()),
@@ -64,14 +63,14 @@ pub(crate) fn ensure_dir(path: &Path, mode: u32) -> Result<()> {
         .mode(mode)
         .create(path)
         .and_then(|()| fs::set_permissions(path, fs::Permissions::from_mode(mode)))
-        .with_context(|| format!("make the directory {}", path.display()))
+        .with_context(|| format!("create the directory {}", path.display()))
 }
 
 /// Makes sure that an absolute path exists below `root`, as a directory or as a
 /// file, and opens it. Symbolic links stay within `root`.
 pub(crate) fn ensure_target(root: &Path, path: &Path, directory: bool) -> Result<OwnedFd> {
     let root_fd = open_path(root)?;
-    let what = || format!("make {}", path.display());
+    let what = || format!("create {}", path.display());
     let mut seen = PathBuf::from("/");
     let names: Vec<_> = path
         .components()
@@ -109,8 +108,8 @@ pub(crate) fn bind(source: &Path, target: &Path, recursive: bool) -> Result<()> 
         .with_context(|| format!("bind {} to {}", source.display(), target.display()))
 }
 
-/// Adds flags (`MS_RDONLY`, `MS_NOSUID`…) to one bind mount. What the mount has
-/// already is repeated, because the kernel refuses to lose a locked flag.
+/// Adds flags (`MS_RDONLY`, `MS_NOSUID`…) to a bind mount. The existing flags are passed again,
+/// because the kernel refuses to clear a locked one.
 pub(crate) fn remount_bind(target: &Path, extra: u64) -> Result<()> {
     let what = || format!("set the mount flags of {}", target.display());
     let now = nix::sys::statvfs::statvfs(target)
@@ -118,7 +117,7 @@ pub(crate) fn remount_bind(target: &Path, extra: u64) -> Result<()> {
         .flags();
     let mut flags = MsFlags::MS_BIND | MsFlags::MS_REMOUNT;
     flags |= MsFlags::from_bits_truncate(extra);
-    // statvfs(3) and mount(2) number these alike, but for relatime.
+    // These flags have the same values in statvfs(3) and mount(2); relatime doesn't.
     let same = libc::ST_RDONLY | libc::ST_NOSUID | libc::ST_NODEV | libc::ST_NOEXEC;
     let same = same | libc::ST_NOATIME | libc::ST_NODIRATIME;
     flags |= MsFlags::from_bits_truncate(now.bits() & same);
@@ -128,15 +127,14 @@ pub(crate) fn remount_bind(target: &Path, extra: u64) -> Result<()> {
     mount(None::<&str>, target, None::<&str>, flags, None::<&str>).with_context(what)
 }
 
-/// Mounts a new file system of a type.
+/// Mounts a new file system of type `kind`.
 fn mount_new(kind: &str, target: &str, flags: MsFlags, data: &str) -> Result<()> {
     let data = (!data.is_empty()).then_some(data);
     mount(Some(kind), target, Some(kind), flags, data)
         .with_context(|| format!("mount {kind} on {target}"))
 }
 
-/// Mounts all that a node sees besides its own tree. The process's root is the
-/// node's tree already, the host's tree is still mounted beneath it.
+/// Sets up all of a node's mounts. Runs after `pivot_root`, before the host's root is detached.
 pub(super) fn mount_all(host: &HostSide, plan: &Plan<'_>) -> Result<()> {
     let plain = MsFlags::MS_NOSUID | MsFlags::MS_NODEV;
     ensure_dir(Path::new("/proc"), 0o555)?;
@@ -172,7 +170,7 @@ pub(super) fn mount_all(host: &HostSide, plan: &Plan<'_>) -> Result<()> {
         let directory = fs::metadata(path_of(fd)).is_ok_and(|found| found.is_dir());
         let target = ensure_target(Path::new("/"), &wanted.node, directory)?;
         bind(&path_of(fd), &path_of(&target), true)?;
-        // The descriptor shows what was there before; the path shows the mount.
+        // The descriptor refers to the directory under the mount, so remount by path.
         let target = fs::read_link(path_of(&target)).context("find a bound directory")?;
         let extra = if wanted.read_only { libc::MS_RDONLY } else { 0 };
         remount_bind(&target, extra | libc::MS_NOSUID | libc::MS_NODEV)?;
@@ -180,9 +178,9 @@ pub(super) fn mount_all(host: &HostSide, plan: &Plan<'_>) -> Result<()> {
     Ok(())
 }
 
-/// `/sys`, which shows the links of the network namespace that it is mounted from. The one
-/// mount that is made twice: the kernel lets a node's own user namespace have a new one only
-/// where there is one already, and this first one shows the fabric's links.
+/// Mounts `/sys`, which shows the interfaces of the caller's network namespace. It is mounted
+/// twice: the node's user namespace may mount a sysfs only if one is already visible, but that
+/// first one shows the fabric's interfaces.
 pub(super) fn mount_sys() -> Result<()> {
     let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC;
     mount_new("sysfs", "/sys", flags | MsFlags::MS_RDONLY, "")
@@ -199,14 +197,13 @@ fn masked_proc(error: Error) -> Error {
 }
 
 fn remove_any(path: &Path) {
-    // Either call fails when the other one fits; the link that follows tells.
+    // One of these always fails. If both do, creating the link reports it.
     let _ = fs::remove_file(path);
     let _ = fs::remove_dir_all(path);
 }
 
-/// `/usr` of the host, writable where the lab owns the directory. Where the
-/// kernel or the file system has no such overlay, a writable layer in memory;
-/// where that fails too, read-only but for `/usr/local`.
+/// Mounts the host's `/usr` as a writable overlay. If the file system doesn't support that, the
+/// upper layer is a tmpfs; if that fails too, everything except `/usr/local` is read-only.
 fn mount_usr(host: &HostSide) -> Result<()> {
     let usr = Path::new("/usr");
     ensure_dir(usr, 0o755)?;
@@ -230,9 +227,8 @@ fn mount_usr(host: &HostSide) -> Result<()> {
     bind(&layers.join("upper/local"), Path::new("/usr/local"), false)
 }
 
-/// The directories of `/etc` that hold hundreds of small files: they are not copied, for
-/// making so many files would be most of a node's boot. The node may write over them where
-/// there are overlays, else they are read-only.
+/// Mounts the directories of `/etc` that hold hundreds of small files, since copying them would
+/// dominate the boot time. They are writable overlays if possible, otherwise read-only.
 fn share_etc(host: &HostSide) -> Result<()> {
     for name in etc::SHARED {
         let lower = path_of(&host.etc).join(name);
@@ -286,7 +282,7 @@ fn prepare_layers(layers: &Path, usr: &Path) -> Result<()> {
     Ok(())
 }
 
-/// The program and the foreign binaries, out of reach of the node's root.
+/// Mounts kubedrill and the replacement binaries so that the node's root can't modify them.
 fn mount_library(host: &HostSide) -> Result<()> {
     let library = Path::new(LIBRARY);
     ensure_dir(library, 0o755)?;
@@ -297,7 +293,7 @@ fn mount_library(host: &HostSide) -> Result<()> {
         "mode=755,size=1m",
     )?;
     let place = |fd: &OwnedFd, target: &Path| -> Result<()> {
-        fs::File::create(target).with_context(|| format!("make {}", target.display()))?;
+        fs::File::create(target).with_context(|| format!("create {}", target.display()))?;
         bind(&path_of(fd), target, false)?;
         remount_bind(target, libc::MS_RDONLY | libc::MS_NOSUID | libc::MS_NODEV)
     };
@@ -315,7 +311,7 @@ fn mount_dev(host: &HostSide, plan: &Plan<'_>) -> Result<()> {
     mount_new("tmpfs", "/dev", MsFlags::MS_NOSUID, "mode=755,size=1m")?;
     for (name, fd) in &host.devices {
         let target = Path::new("/dev").join(name);
-        fs::File::create(&target).with_context(|| format!("make {}", target.display()))?;
+        fs::File::create(&target).with_context(|| format!("create {}", target.display()))?;
         bind(&path_of(fd), &target, false)?;
     }
     ensure_dir(Path::new("/dev/pts"), 0o755)?;
@@ -336,7 +332,7 @@ fn mount_dev(host: &HostSide, plan: &Plan<'_>) -> Result<()> {
         ("stdout", "/proc/self/fd/1"),
         ("stderr", "/proc/self/fd/2"),
     ] {
-        symlink(target, Path::new("/dev").join(link)).context("make a link in /dev")?;
+        symlink(target, Path::new("/dev").join(link)).context("create a link in /dev")?;
     }
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! What `ps` can say of a process, as columns.
+//! The output columns of `ps`.
 
 use std::{collections::HashMap, fs};
 
@@ -6,15 +6,15 @@ use jiff::{Timestamp, Zoned, tz::TimeZone};
 
 use super::{Process, TICKS_PER_SECOND};
 
-/// What columns need to know of the machine.
+/// The system information that columns need.
 pub(super) struct Machine {
     pub(super) now: Zoned,
     /// Seconds since the machine's boot.
     pub(super) uptime: f64,
     pub(super) memory_kib: u64,
-    /// How wide a process's number can be.
+    /// The width of a PID column.
     pub(super) pid_width: usize,
-    /// Names by number.
+    /// User names by UID.
     pub(super) users: HashMap<u32, String>,
 }
 
@@ -37,7 +37,7 @@ impl Machine {
             memory_kib: kib.and_then(|word| word.parse().ok()).unwrap_or(1),
             // The largest number is one less than the limit.
             pid_width: text("/proc/sys/kernel/pid_max").trim().len().max(5),
-            // The first line of a number counts.
+            // The first entry for a UID wins.
             users: users.lines().rev().filter_map(user).collect(),
         }
     }
@@ -54,7 +54,7 @@ impl Machine {
             .unwrap_or_else(|_| self.now.clone())
     }
 
-    /// The share of one processor since the start, in tenths of a percent.
+    /// Average CPU usage since the process started, in tenths of a percent.
     fn processor(&self, process: &Process) -> u64 {
         let seconds = process.ticks as f64 / TICKS_PER_SECOND as f64;
         (1000.0 * seconds / self.age(process)) as u64
@@ -68,8 +68,8 @@ impl Machine {
 
 type Show = fn(&Process, &Machine) -> String;
 
-/// A column: how wide it is at least, negative for one that is aligned to the left. The last
-/// column of a line is as wide as it likes.
+/// A column. `width` is its minimum width, negative for left alignment. The last column is never
+/// padded on the right.
 pub(super) struct Column {
     pub(super) names: &'static [&'static str],
     pub(super) title: &'static str,
@@ -91,7 +91,7 @@ const fn column(
     }
 }
 
-/// The width of a column that holds a process's number.
+/// A placeholder width that means [`Machine::pid_width`].
 pub(super) const PID: isize = 0;
 
 pub(super) const ALL: &[Column] = &[
@@ -163,7 +163,7 @@ fn tenths(number: u64) -> String {
     format!("{}.{}", number / 10, number % 10)
 }
 
-/// A name in its column of 8.
+/// Truncates a user name to 8 characters.
 fn short(name: &str) -> String {
     match name.chars().count() {
         ..=8 => name.to_owned(),
@@ -185,7 +185,7 @@ fn elapsed(seconds: u64) -> String {
     }
 }
 
-/// The time of a start today, else the day, else the year.
+/// The start time if that was today, the date if this year, otherwise the year.
 fn began(process: &Process, machine: &Machine) -> String {
     let (start, now) = (machine.started(process), &machine.now);
     let form = match (start.year() == now.year(), start.date() == now.date()) {

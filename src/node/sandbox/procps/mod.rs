@@ -1,5 +1,5 @@
-//! The applets `ps`, `pgrep` and `pkill`, for nodes of a host that lacks the package procps.
-//! A lab's own commands use them, and so do its learners.
+//! The applets `ps`, `pgrep` and `pkill`, for hosts without procps. Both lab scripts and students
+//! use them.
 
 mod columns;
 mod pgrep;
@@ -10,22 +10,22 @@ use std::{fs, io, os::unix::fs::MetadataExt as _, path::Path};
 pub(crate) use pgrep::run as run_pgrep;
 pub(crate) use ps::run as run_ps;
 
-/// Their names. A node gets those that its host has not.
+/// The applets' names. A node gets only those that the host lacks.
 pub(crate) const NAMES: [&str; 3] = ["ps", "pgrep", "pkill"];
 
 /// `USER_HZ`, which is 100 on every architecture that kubedrill is built for.
 const TICKS_PER_SECOND: u64 = 100;
 
-/// What `/proc/PID` says of a process.
+/// A process, as described by `/proc/PID`.
 #[derive(Debug, Clone, Default, PartialEq)]
 struct Process {
     pid: i32,
     parent: i32,
     group: i32,
     session: i32,
-    /// The number of its terminal's device; 0 for none.
+    /// The device number of its terminal; 0 for none.
     terminal: i32,
-    /// The process group that the terminal listens to.
+    /// The terminal's foreground process group.
     foreground: i32,
     state: char,
     nice: i32,
@@ -39,12 +39,12 @@ struct Process {
     uid: u32,
     /// At most 15 bytes, as the kernel keeps it.
     name: String,
-    /// Empty for a thread of the kernel and for what has ended.
+    /// Empty for kernel threads and zombies.
     arguments: Vec<String>,
 }
 
 impl Process {
-    /// The command line for people; the name in brackets where there is none.
+    /// The command line, or the name in brackets if there is none.
     fn command(&self) -> String {
         match self.arguments.is_empty() {
             true if self.state == 'Z' => format!("[{}] <defunct>", self.name),
@@ -55,9 +55,9 @@ impl Process {
 
     fn read(dir: &Path) -> Option<Self> {
         let mut process = parse_stat(&fs::read_to_string(dir.join("stat")).ok()?)?;
-        // The folder belongs to the effective user; to root where that is hidden.
+        // The directory belongs to the effective user, or to root if the process isn't dumpable.
         process.uid = fs::metadata(dir).ok()?.uid();
-        // The number in `stat` is a guess.
+        // The RSS in `stat` is only approximate.
         let status = fs::read_to_string(dir.join("status")).unwrap_or_default();
         let resident = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
         let resident = resident.and_then(|text| text.split_whitespace().next()?.parse().ok());
@@ -74,7 +74,7 @@ impl Process {
 
 /// A line of `/proc/PID/stat` (proc(5)).
 fn parse_stat(text: &str) -> Option<Process> {
-    // The name may hold spaces and parentheses; the last one ends it.
+    // The name may contain spaces and parentheses, so look for the last `)`.
     let (before, after) = text.rsplit_once(')')?;
     let (pid, name) = before.split_once(" (")?;
     let fields: Vec<&str> = after.split_whitespace().collect();
@@ -100,7 +100,7 @@ fn parse_stat(text: &str) -> Option<Process> {
     })
 }
 
-/// All processes of this PID namespace, by number. What ends meanwhile is left out.
+/// All processes in this PID namespace, sorted by PID. Skips those that exit during the scan.
 fn processes() -> io::Result<Vec<Process>> {
     let mut found = Vec::new();
     for entry in fs::read_dir("/proc")? {
@@ -112,7 +112,7 @@ fn processes() -> io::Result<Vec<Process>> {
     Ok(found)
 }
 
-/// The number of the user `name`, which may be a number.
+/// Resolves a user name or number to a UID.
 fn user_id(name: &str) -> Option<u32> {
     name.parse().ok().or_else(|| {
         let users = fs::read_to_string("/etc/passwd").ok()?;

@@ -15,8 +15,8 @@ const NONE_MATCHED: u8 = 1;
 const USAGE: u8 = 2;
 const FATAL: u8 = 3;
 
-/// The long options, each with the letter that means the same, and whether they take a value.
-/// `S` is no letter of the command line: a signal is given as `-KILL`.
+/// Each long option, its short form, and whether it takes a value. `S` is internal only: on the
+/// command line, a signal is written as `-KILL`.
 const OPTIONS: [(&str, char, bool); 17] = [
     ("delimiter", 'd', true),
     ("list-name", 'l', false),
@@ -56,7 +56,7 @@ impl Wanted {
         Some(value)
     }
 
-    /// The numbers of a list such as `-P 1,2`; none where it is not given.
+    /// Parses a list such as `-P 1,2`; `None` if the option wasn't given.
     fn numbers(&self, letter: char, what: &str) -> Result<Option<Vec<i32>>, String> {
         let Some(list) = self.value(letter) else {
             return Ok(None);
@@ -239,7 +239,7 @@ fn field(get: fn(&Process) -> i32) -> fn(&Process) -> i32 {
     get
 }
 
-/// Prints what was found, and says whether that is anything.
+/// Prints the matches and returns whether there were any.
 fn tell(found: &[Process], wanted: &Wanted) -> bool {
     let line = |process: &Process| match (wanted.has('a'), wanted.has('l')) {
         (true, _) => format!("{} {}", process.pid, process.command()),
@@ -254,13 +254,13 @@ fn tell(found: &[Process], wanted: &Wanted) -> bool {
         }
     };
     if !text.is_empty() {
-        // Whoever reads no more knows enough.
+        // Ignore a closed pipe.
         let _ = writeln!(std::io::stdout(), "{text}");
     }
     !found.is_empty()
 }
 
-/// Sends the signal to what was found, and says whether that was sent at all.
+/// Signals the matches and returns whether any signal was sent.
 fn end(found: &[Process], signal: Signal, wanted: &Wanted) -> bool {
     let mut sent = false;
     for process in found {
@@ -271,7 +271,7 @@ fn end(found: &[Process], signal: Signal, wanted: &Wanted) -> bool {
                     println!("{} killed (pid {})", process.name, process.pid);
                 }
             }
-            // It has ended by itself.
+            // It has already exited.
             Err(nix::errno::Errno::ESRCH) => {}
             Err(error) => {
                 let reason = error.desc();

@@ -1,4 +1,4 @@
-//! `ps`: what runs on the node.
+//! `ps`: lists the node's processes.
 
 use std::{ffi::OsString, io::Write as _, process::ExitCode};
 
@@ -15,19 +15,19 @@ const FULL: &str = "uid_name,pid,ppid,c,stime,tname,time,cmd";
 const BSD: &str = "pid,tname,stat,bsdtime,args";
 const BSD_USERS: &str = "user,pid,%cpu,%mem,vsz,rss,tname,stat,bsdstart,bsdtime,args";
 
-/// What was asked for.
+/// The parsed command line.
 #[derive(Debug, Default)]
 struct Asked {
-    /// Everybody's processes.
+    /// Include other users' processes.
     all_users: bool,
-    /// Those of other terminals and of none, too.
+    /// Include processes on other terminals or without one.
     all_terminals: bool,
-    /// Those of `-p`, `-C`, `-u` and `--ppid`: any of them will do.
+    /// The selections `-p`, `--ppid`, `-C` and `-u`. A process must match any one of them.
     pids: Vec<i32>,
     parents: Vec<i32>,
     names: Vec<String>,
     users: Vec<u32>,
-    /// Lists as `-o` takes them.
+    /// The arguments of `-o`.
     columns: Vec<String>,
     style: Option<&'static str>,
     /// Columns; `-` before one reverses the order.
@@ -54,15 +54,15 @@ pub(crate) fn run(args: &[OsString]) -> ExitCode {
     });
     match lines {
         Ok((lines, none)) => {
-            // Whoever reads no more knows enough.
+            // Ignore a closed pipe.
             let text: String = lines.into_iter().map(|line| line + "\n").collect();
             let _ = std::io::stdout().write_all(text.as_bytes());
             ExitCode::from(u8::from(none))
         }
         Err(text) => {
             eprintln!(
-                "error: {text}\n\nThis is a small ps, because the machine that runs the lab has \
-                 none. With the package procps there, nodes have the whole one."
+                "error: {text}\n\n\
+                 This is a minimal ps. For the full version, install procps on your own machine."
             );
             ExitCode::FAILURE
         }
@@ -128,9 +128,9 @@ fn parse(words: &[String]) -> Result<Asked, String> {
 }
 
 impl Asked {
-    /// Takes the list that belongs to an option.
+    /// Parses an option's list argument.
     fn list(&mut self, option: char, list: Option<String>) -> Result<(), String> {
-        let list = list.ok_or_else(|| format!("list of -{option} must follow it"))?;
+        let list = list.ok_or_else(|| format!("a list must follow -{option}"))?;
         if option == 'o' {
             self.columns.push(list);
             return Ok(());
@@ -190,13 +190,13 @@ fn select(all: Vec<Process>, asked: &Asked, machine: &Machine) -> Result<Vec<Pro
                 || asked.users.contains(&process.uid);
         }
         let terminal = match asked.all_users {
-            // `ps a`: of all terminals, but not of none.
+            // `ps a` selects every process that has a terminal.
             true => process.terminal != 0,
             false => process.terminal == own.terminal,
         };
         (asked.all_users || process.uid == own.uid) && (asked.all_terminals || terminal)
     });
-    // The last key first: sorting keeps the order of what is equal.
+    // The sort is stable, so apply the last key first.
     for key in asked.sort.iter().flat_map(|keys| keys.rsplit(',')) {
         let (name, down) = match key.strip_prefix('-') {
             Some(name) => (name, true),
@@ -215,7 +215,7 @@ fn select(all: Vec<Process>, asked: &Asked, machine: &Machine) -> Result<Vec<Pro
     Ok(found)
 }
 
-/// The lines, the titles first.
+/// The output lines, starting with the header.
 fn table(found: &[Process], asked: &Asked, machine: &Machine) -> Result<Vec<String>, String> {
     let columns = asked.columns()?;
     let line = |cells: Vec<String>| {
@@ -254,7 +254,7 @@ fn table(found: &[Process], asked: &Asked, machine: &Machine) -> Result<Vec<Stri
 mod tests {
     use super::*;
 
-    /// What `ps LINE` prints of three processes.
+    /// The output of `ps LINE` for three sample processes.
     fn ps(line: &str) -> Result<Vec<String>, String> {
         let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
         let process = |pid, parent, terminal, uid, line: &str| Process {

@@ -22,11 +22,11 @@ struct Options {
     command: Vec<String>,
     /// `-t`, `-T`.
     tty: Option<bool>,
-    /// `-tt`: a terminal there although there is none here.
+    /// `-tt`: allocate a remote terminal even without a local one.
     force_tty: bool,
-    /// `-q`: no remarks.
+    /// `-q`: suppress warnings.
     quiet: bool,
-    /// `-n`: leave standard input to others, as in a script that is itself read from there.
+    /// `-n`: don't read standard input, which may be the calling script itself.
     no_input: bool,
 }
 
@@ -64,7 +64,7 @@ fn parse(words: &[String]) -> Result<Options, String> {
                 Some((user, host)) => (Some(user), host),
                 None => (None, plain),
             };
-            // The first that is named counts, as for all that is said twice.
+            // As with all ssh options, the first value wins.
             options.user = options.user.or(user.map(str::to_owned));
             options.host = host.to_owned();
             ended = false;
@@ -81,7 +81,7 @@ fn parse(words: &[String]) -> Result<Options, String> {
     }
 }
 
-/// The letters of one word, with the word behind it if the last of them wants a value.
+/// Parses a bundle of short options. The last one may take its value from the next argument.
 fn take_options<'a>(
     options: &mut Options,
     word: &str,
@@ -100,8 +100,8 @@ fn take_options<'a>(
             'v' | 'x' | 'X' | 'Y' | 'y' | 'A' | 'a' | 'C' | '4' | '6' | 'k' | 'K' => {}
             'f' | 'N' | 'D' | 'J' | 'L' | 'R' | 'W' => {
                 return Err(format!(
-                    "ssh: -{letter} is not supported between the nodes of a lab: each is reached \
-                     directly, and nothing is forwarded"
+                    "ssh: -{letter} is not supported in a lab: all nodes are directly \
+                     reachable, and nothing is forwarded"
                 ));
             }
             'i' | 'l' | 'o' | 'p' | 'F' | 'E' | 'c' | 'm' | 'b' | 'B' | 'e' | 'I' | 'S' => {
@@ -194,7 +194,7 @@ fn send_input(stream: Arc<TcpStream>, lock: Arc<Mutex<()>>) {
         let mut bytes = [0; 4096];
         loop {
             let length = io::stdin().read(&mut bytes).unwrap_or(0);
-            // A poisoned lock guards nothing but the order of frames.
+            // The lock only keeps frames from interleaving, so poisoning is harmless.
             let _guard = lock.lock();
             let kind = if length == 0 { INPUT_END } else { INPUT };
             if write_frame(&stream, kind, &bytes[..length]).is_err() || length == 0 {
@@ -219,7 +219,7 @@ fn send_windows(signals: SigSet, stream: Arc<TcpStream>, lock: Arc<Mutex<()>>) {
     });
 }
 
-/// Prints what arrives; the exit status, or `None` if the other end was lost.
+/// Prints the remote output and returns the exit status; `None` if the connection was lost.
 fn receive(stream: &TcpStream) -> Option<u8> {
     let mut reader = BufReader::new(stream);
     while let Ok(Some((kind, bytes))) = read_frame(&mut reader) {

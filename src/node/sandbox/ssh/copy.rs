@@ -1,6 +1,5 @@
-//! `scp` between the nodes of a fabric: the files travel through `ssh` as a stream of
-//! headers (a line of JSON each) and contents. The far end runs this program too, with
-//! `--send` or `--receive`.
+//! `scp` between nodes. Files travel over `ssh` as a stream of headers (one line of JSON each) and
+//! contents. The remote side runs this program with `--send` or `--receive`.
 
 use std::ffi::OsString;
 use std::fs;
@@ -25,28 +24,28 @@ enum Header {
         mode: u32,
         size: u64,
     },
-    /// What follows lies in it, until [`Header::Up`].
+    /// The following entries are inside it, until [`Header::Up`].
     Directory {
         name: String,
         mode: u32,
     },
     Up,
-    /// Something could not be read; the rest goes on.
+    /// A file couldn't be read; the transfer continues.
     Trouble(String),
 }
 
 #[derive(Debug, Default)]
 struct Options {
     recursive: bool,
-    /// `-q`: no lines that say how far a file is.
+    /// `-q`: no progress meter.
     quiet: bool,
     paths: Vec<String>,
 }
 
-/// A path here or on another node.
+/// A local or remote path.
 #[derive(Debug, PartialEq)]
 struct Place {
-    /// `user@node` or `node`; `None` is here.
+    /// `user@node` or `node`; `None` for a local path.
     host: Option<String>,
     path: String,
 }
@@ -81,7 +80,7 @@ pub(crate) fn run(args: &[OsString]) -> ExitCode {
     code(outcome.map(|()| true))
 }
 
-/// `Ok(false)`: something was left out, which has been said.
+/// The exit status. `Ok(false)` means a failure that has already been reported.
 fn code(outcome: io::Result<bool>) -> ExitCode {
     match outcome {
         Ok(true) => ExitCode::SUCCESS,
@@ -119,7 +118,7 @@ fn parse(words: &[String]) -> Result<Options, String> {
                 'q' => options.quiet = true,
                 '3' | '4' | '6' | 'A' | 'B' | 'C' | 'O' | 'p' | 'R' | 's' | 'T' | 'v' => {}
                 'c' | 'D' | 'F' | 'i' | 'J' | 'l' | 'o' | 'P' | 'S' | 'X' => {
-                    // No value means anything here: there is one network and one key.
+                    // These options have no effect in a lab, so skip their value.
                     if at + 1 == word.len() && rest.next().is_none() {
                         return Err(format!(
                             "scp: option requires an argument -- {letter}\n{USAGE}"
@@ -183,7 +182,7 @@ fn copy_one(source: &Place, target: &Place, options: &Options) -> io::Result<boo
                 .spawn()?;
             if let Some(input) = far.stdin.take() {
                 let mut input = io::BufWriter::new(input);
-                // A far end that failed has closed its end and says why itself.
+                // If the remote side failed, it prints its own error.
                 let sent = send_all(&paths, options.recursive, meter, &mut input)
                     .and_then(|()| input.flush());
                 drop(input);
@@ -217,11 +216,11 @@ fn copy_one(source: &Place, target: &Place, options: &Options) -> io::Result<boo
     }
 }
 
-/// This program at the other end of `ssh`.
+/// A command that runs this program on `host` over `ssh`.
 fn far_end(host: &str, words: &[&str]) -> Command {
     let quoted: Vec<String> = words
         .iter()
-        // The far end's shell expands what names no file yet, as scp lets it: `~`, `*`.
+        // Escape only spaces: as with scp, the remote shell expands `~` and `*`.
         .map(|word| word.replace(' ', "\\ "))
         .collect();
     let mut command = Command::new(crate::node::PROGRAM);
@@ -264,7 +263,7 @@ fn send(
         || "root".to_owned(),
         |name| name.to_string_lossy().into_owned(),
     );
-    // A link is copied as what it leads to, under its own name.
+    // For a symlink, copy the target under the link's name.
     let name = match path.components().next_back() {
         Some(Component::Normal(own)) => own.to_string_lossy().into_owned(),
         _ => name,
@@ -297,7 +296,7 @@ fn send(
     let header = Header::File { name, mode, size };
     write_header(out, &header)?;
     let sent = io::copy(&mut file.take(size), out)?;
-    // A file that shrank meanwhile: what was promised is made up with zeros.
+    // If the file has shrunk, pad it with zeros to the announced size.
     io::copy(&mut io::repeat(0).take(size - sent), out)?;
     if meter && let Header::File { name, .. } = header {
         tell_progress(&name, size, begun);
@@ -305,10 +304,10 @@ fn send(
     Ok(())
 }
 
-/// Takes everything to `target`. `Ok(false)`: something was missing, which has been said.
+/// Writes the incoming files to `target`. `Ok(false)` means that some were skipped and reported.
 fn receive(stream: &mut impl BufRead, target: &str, meter: bool) -> io::Result<bool> {
     let target = Path::new(target);
-    // Into a directory under its own name, else under the name that was given.
+    // The stack of directories being received.
     let mut into: Vec<PathBuf> = Vec::new();
     let mut whole = true;
     let mut line = String::new();
@@ -354,7 +353,7 @@ fn named(path: &Path, error: &io::Error) -> io::Error {
     io::Error::other(format!("{}: {}", path.display(), plain(error)))
 }
 
-/// A name that leads nowhere else.
+/// Rejects anything but a single path component, to prevent path traversal.
 fn plain_name(name: &str) -> io::Result<String> {
     let mut parts = Path::new(name).components();
     match (parts.next(), parts.next()) {
@@ -379,13 +378,13 @@ fn write_file(stream: &mut impl BufRead, path: &Path, mode: u32, size: u64) -> i
     }
 }
 
-/// The line of a file that has been copied.
+/// Prints the progress line for a finished file.
 fn tell_progress(name: &str, size: u64, begun: Instant) {
     let columns = crate::window::columns(io::stdout()).unwrap_or(80);
     println!("{}", progress(name, size, begun.elapsed(), columns));
 }
 
-/// As OpenSSH's progress meter leaves it when all has gone through (`progressmeter.c`).
+/// The final line of OpenSSH's progress meter (`progressmeter.c`).
 fn progress(name: &str, size: u64, took: Duration, columns: usize) -> String {
     const UNITS: [&str; 5] = ["  ", "KB", "MB", "GB", "TB"];
     let scale = |mut value: u64, limit: u64, mut unit: usize| {
@@ -399,7 +398,7 @@ fn progress(name: &str, size: u64, took: Duration, columns: usize) -> String {
     let name: String = name.chars().take(width).collect();
     let (amount, unit) = scale(size, 10_000, 0);
     let micros = u64::try_from(took.as_micros()).unwrap_or(u64::MAX).max(1);
-    // In hundredths of 1 KiB at least, so that there is a place behind the point.
+    // In hundredths of a KiB per second, to allow for a decimal place.
     let rate = u128::from(size) * 100_000_000 / 1024 / u128::from(micros);
     let (rate, rate_unit) = scale(u64::try_from(rate).unwrap_or(u64::MAX), 100_000, 1);
     let (whole, tenth) = ((rate + 5) / 100, (rate + 5) / 10 % 10);
@@ -461,11 +460,11 @@ mod tests {
         let read = fs::read_to_string(to.path().join("d/a")).expect("there");
         assert_eq!(read, "hello\n");
         assert!(to.path().join("d/empty").exists());
-        // Under another name, when the target is no directory.
+        // If the target isn't a directory, it becomes the new name.
         let renamed = to.path().join("e").display().to_string();
         assert!(receive(&mut bytes.as_slice(), &renamed, false).expect("received"));
         assert!(to.path().join("e/a").exists());
-        // Without -r a directory is left out and that is said.
+        // Without -r, a directory is skipped with an error.
         bytes.clear();
         send_all(&source, false, false, &mut bytes).expect("sent");
         assert!(!receive(&mut bytes.as_slice(), &target, false).expect("received"));

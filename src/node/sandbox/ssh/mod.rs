@@ -1,6 +1,6 @@
-//! `ssh NODE` between the nodes of a fabric, without a password: the network is
-//! the lab's own and everyone in it is root. Not the SSH protocol: a line of
-//! JSON that says what to run, then frames.
+//! `ssh` between nodes. It needs no password, because the network is private to the lab and
+//! everyone on it is root. This is not the SSH protocol: the client sends one line of JSON that
+//! says what to run, followed by frames.
 
 mod client;
 mod copy;
@@ -18,11 +18,11 @@ pub(crate) use server::serve;
 /// Where every node listens.
 const PORT: u16 = 22;
 
-/// What the client wants.
+/// The client's opening message.
 #[derive(Debug, Serialize, Deserialize)]
 struct Hello {
     user: String,
-    /// A line for the user's shell; `None`: the shell itself.
+    /// A command for the user's shell; `None` starts a login shell.
     command: Option<String>,
     tty: bool,
     term: String,
@@ -30,7 +30,7 @@ struct Hello {
     rows: u16,
 }
 
-/// Kinds of frames, the first byte of each; then the length, 32 bits big-endian.
+/// Frame types. A frame is a type byte, a big-endian 32-bit length, and the payload.
 const INPUT: u8 = b'i';
 const INPUT_END: u8 = b'e';
 const WINDOW: u8 = b'w';
@@ -39,11 +39,11 @@ const ERROR: u8 = b'r';
 /// Its four bytes are the exit status, big-endian.
 const EXIT: u8 = b'x';
 
-/// The longest frame, so that a broken peer cannot ask for any memory.
+/// The maximum frame size, which bounds what a broken peer can make us allocate.
 const LONGEST: u32 = 1 << 20;
 
 fn write_frame(mut stream: &TcpStream, kind: u8, bytes: &[u8]) -> io::Result<()> {
-    // Never longer than what one read gives.
+    // The cast is safe: a payload comes from a single read.
     let length = bytes.len() as u32;
     let mut frame = Vec::with_capacity(bytes.len() + 5);
     frame.push(kind);

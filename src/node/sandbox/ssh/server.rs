@@ -1,4 +1,4 @@
-//! The listening end: one process a connection.
+//! The server, with one process per connection.
 
 use std::io::{BufRead as _, BufReader, Read, Write as _};
 use std::net::{Ipv4Addr, Shutdown, TcpListener, TcpStream};
@@ -20,19 +20,19 @@ use crate::error::{Context as _, Error, Result};
 use crate::spec::Exec;
 use crate::sys;
 
-/// How long the other end may take to leave, once it has been told the command's end.
+/// How long to wait for the client to disconnect after it is sent the exit status.
 const CLOSING: Duration = Duration::from_secs(10);
 
-/// `sandbox-enter sshd`: listens for ever.
+/// `sandbox-enter sshd`: accepts connections forever.
 pub(crate) fn serve() -> Result<u8> {
     let listener = TcpListener::bind((Ipv4Addr::UNSPECIFIED, PORT)).context("listen for ssh")?;
-    // Ended connections leave no zombies.
+    // Ignoring SIGCHLD prevents zombies.
     sys::ignore_signals(&[Signal::SIGCHLD, Signal::SIGPIPE]);
     for stream in listener.incoming() {
         let Ok(stream) = stream else { continue };
         if matches!(sys::fork_into(CloneFlags::empty()), Ok(None)) {
             drop(listener);
-            // The commands' ends are waited for again.
+            // Restore SIGCHLD, so that we can wait for the command.
             sys::reset_signals();
             sys::ignore_signals(&[Signal::SIGPIPE]);
             let _ = nix::unistd::setsid();
@@ -48,13 +48,13 @@ pub(crate) fn serve() -> Result<u8> {
 }
 
 fn connection(stream: std::io::Result<TcpStream>) -> Result<()> {
-    let stream = stream.context("take a connection")?;
+    let stream = stream.context("accept a connection")?;
     let mut reader = BufReader::new(stream.try_clone().context("read from a connection")?);
     let mut line = String::new();
     reader
         .read_line(&mut line)
         .context("read from a connection")?;
-    let hello: Hello = serde_json::from_str(&line).context("understand the other end")?;
+    let hello: Hello = serde_json::from_str(&line).context("parse the client's request")?;
     let (mut command, window) = command(&hello)?;
     let mut child = command
         .stdin(Stdio::piped())
@@ -87,7 +87,7 @@ fn connection(stream: std::io::Result<TcpStream>) -> Result<()> {
     let told = ended.clone();
     beside(move || {
         take_input(&mut reader, input, window);
-        // The other end is gone; then so is the command.
+        // The client has disconnected, so hang up on the command.
         if !told.load(Ordering::SeqCst) {
             let _ = nix::sys::signal::kill(Pid::from_raw(pid), Signal::SIGHUP);
         }
@@ -98,10 +98,9 @@ fn connection(stream: std::io::Result<TcpStream>) -> Result<()> {
     for pump in pumps {
         let _ = pump.join();
     }
-    write_frame(&stream, EXIT, &code(status).to_be_bytes()).context("tell the end")?;
+    write_frame(&stream, EXIT, &code(status).to_be_bytes()).context("send the exit status")?;
     let _ = stream.shutdown(Shutdown::Write);
-    // A socket that is closed before it has read all that comes is reset, and what is still on
-    // its way to the other end is lost.
+    // Closing a socket with unread data resets it, which would discard output still in flight.
     let _ = left.recv_timeout(CLOSING);
     Ok(())
 }
@@ -109,7 +108,7 @@ fn connection(stream: std::io::Result<TcpStream>) -> Result<()> {
 fn beside<T: Send + 'static>(
     run: impl FnOnce() -> T + Send + 'static,
 ) -> Result<thread::JoinHandle<T>> {
-    thread::Builder::new().spawn(run).context("begin a thread")
+    thread::Builder::new().spawn(run).context("spawn a thread")
 }
 
 fn code(status: ExitStatus) -> u32 {
@@ -118,7 +117,7 @@ fn code(status: ExitStatus) -> u32 {
 
 fn command(hello: &Hello) -> Result<(Command, Option<UnixStream>)> {
     let user = User::find(&hello.user).map_err(|_| {
-        // Whoever does not exist is refused as one with a wrong key is.
+        // An unknown user gets the same error as a wrong key.
         let host = nix::unistd::gethostname().unwrap_or_default();
         let (name, host) = (&hello.user, host.to_string_lossy());
         Error::Spec(format!(
@@ -134,7 +133,7 @@ fn command(hello: &Hello) -> Result<(Command, Option<UnixStream>)> {
     if hello.tty {
         exec.env.push(("TERM".to_owned(), hello.term.clone()));
     }
-    let (ours, theirs) = UnixStream::pair().context("make a socket")?;
+    let (ours, theirs) = UnixStream::pair().context("create a socket")?;
     let window = hello.tty.then(|| std::os::fd::AsRawFd::as_raw_fd(&theirs));
     let request = Request {
         target: Target::Here,
@@ -166,7 +165,7 @@ fn pump(kind: u8, mut pipe: Box<dyn Read + Send>, stream: &TcpStream, lock: &Mut
             Err(error) if error.kind() == std::io::ErrorKind::Interrupted => continue,
             Err(_) => return,
         };
-        // A poisoned lock guards nothing but the order of frames.
+        // The lock only keeps frames from interleaving, so poisoning is harmless.
         let _guard = lock.lock();
         if write_frame(stream, kind, &bytes[..length]).is_err() {
             return;
@@ -174,7 +173,7 @@ fn pump(kind: u8, mut pipe: Box<dyn Read + Send>, stream: &TcpStream, lock: &Mut
     }
 }
 
-/// Until the other end is gone.
+/// Forwards input and window sizes until the client disconnects.
 fn take_input(reader: &mut impl Read, mut input: Option<ChildStdin>, window: Option<UnixStream>) {
     while let Ok(Some((kind, bytes))) = read_frame(reader) {
         match kind {

@@ -1,5 +1,4 @@
-//! What `journalctl` tells of the journal as a whole: its boots, its size, the values of a
-//! field; and how its archived file is thrown away.
+//! `journalctl` commands on the journal as a whole: boots, disk usage, field values, vacuuming.
 
 use std::fs;
 use std::time::Duration;
@@ -7,19 +6,19 @@ use std::time::Duration;
 use super::super::journal::{CURRENT, PREVIOUS, Reader, stamp};
 use super::field;
 
-/// What is done instead of showing entries.
+/// A command other than showing entries.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Action {
     ListBoots,
     DiskUsage,
-    /// `--flush`, `--sync`: what is logged is in the file already.
+    /// `--flush`, `--sync`: entries are written immediately anyway.
     Nothing,
     /// `-F`: the values that a field has.
     Field(String),
     Vacuum(Vacuum),
 }
 
-/// What may stay of archived files.
+/// The retention limit for archived files.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Vacuum {
     Size(u64),
@@ -27,7 +26,7 @@ pub(super) enum Vacuum {
     Time(Duration),
 }
 
-/// Carries it out; what went wrong.
+/// Runs the command. The error is the message to print.
 pub(super) fn run(action: &Action, quiet: bool) -> Result<(), String> {
     match action {
         Action::Nothing => {}
@@ -59,7 +58,7 @@ fn size(path: &str) -> u64 {
     fs::metadata(path).map_or(0, |found| found.len())
 }
 
-/// The boots that entries are of, the last one numbered 0 (systemd 255 `--list-boots`).
+/// The output of `--list-boots` (systemd 255). The current boot has index 0.
 fn boots() -> String {
     let mut boots: Vec<(String, i64, i64)> = Vec::new();
     let mut reader = Reader::open();
@@ -82,7 +81,7 @@ fn boots() -> String {
     text
 }
 
-/// There is one archived file at most; the one that is written stays whatever the limit.
+/// Deletes the archived file if it exceeds the limit. The active file is always kept.
 fn vacuum(limit: &Vacuum, quiet: bool) -> Result<(), String> {
     let archived = size(PREVIOUS);
     let age = fs::metadata(PREVIOUS)

@@ -44,13 +44,13 @@ Query the journal of this node.\n\n\
   -n --lines[=INTEGER]    Number of journal entries to show\n\
   -e --pager-end          Immediately jump to the end in the pager\n\
   -r --reverse            Show the newest entries first\n\
-  -b --boot[=OFFSET]      Show the current boot, or another one (-1: the last but one)\n\
-  -x --catalog            Accepted\n\
+  -b --boot[=OFFSET]      Show the current boot, or another one (-1: the previous one)\n\
+  -x --catalog            Ignored\n\
   -p --priority=RANGE     Show entries within the specified priority range\n\
   -g --grep=TEXT          Show entries with this text in MESSAGE\n\
-  -k --dmesg              Show kernel messages: a node has none of its own\n\
+  -k --dmesg              Show kernel messages (nodes have none)\n\
   -F --field=FIELD        List all values that a field takes\n\
-  -q --quiet              Do not say that there are no entries\n\
+  -q --quiet              Do not show info messages\n\
   -S --since=DATE         Show entries not older than the specified date\n\
   -U --until=DATE         Show entries not newer than the specified date\n\
   -o --output=STRING      short, short-iso, short-full, short-unix, cat, json, json-pretty\n\
@@ -174,7 +174,7 @@ fn parse_vacuum(option: &str, text: &str) -> Result<Vacuum, String> {
 /// Short options that take an argument.
 const WITH_ARGUMENT: &str = "utnpgSUoF";
 
-/// Options that systemd's has and this one does not.
+/// Options of the real journalctl that aren't supported.
 const ELSEWHERE: [&str; 11] = [
     "--after-cursor",
     "--cursor",
@@ -221,12 +221,12 @@ fn parse_output(text: String) -> Result<String, String> {
     })
 }
 
-/// Plain text; as there, one without capitals matches whatever the case.
+/// Accepts only plain text. As in systemd, a lower-case pattern is case-insensitive.
 fn parse_grep(text: String) -> Result<String, String> {
     match text.contains(['|', '*', '+', '?', '[', '(', '{', '^', '$', '\\']) {
         true => Err(format!(
-            "journalctl: --grep={text}: this node's journal is searched for plain text only, not \
-             for patterns; pipe it into grep -E"
+            "journalctl: --grep={text}: this node supports plain text only; for patterns, pipe \
+             the output to grep -E"
         )),
         false => Ok(text),
     }

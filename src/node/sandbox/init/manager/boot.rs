@@ -1,4 +1,4 @@
-//! What runs from the boot on.
+//! Starts enabled units at boot.
 
 use std::fs;
 
@@ -6,7 +6,7 @@ use super::super::unit;
 use super::{Manager, Outcome};
 
 impl Manager {
-    /// Starts what `multi-user.target` and its like want, as it was enabled.
+    /// Starts the units wanted by `multi-user.target` and similar targets, respecting `After=`.
     pub(in super::super) fn start_enabled(&mut self) {
         let mut names = Vec::new();
         for target in [

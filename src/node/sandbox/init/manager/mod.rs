@@ -1,4 +1,4 @@
-//! The life of services: how they start and what their ends mean.
+//! The service manager: starts services and handles the exits of their processes.
 
 mod boot;
 mod output;
@@ -16,7 +16,7 @@ use crate::error::Result;
 
 pub(super) use boot::all_files;
 
-/// Output of one process on its way into the journal.
+/// The pipe from one process to the journal.
 pub(super) struct Pipe {
     pub(super) file: fs::File,
     unit: String,
@@ -25,17 +25,17 @@ pub(super) struct Pipe {
     pending: Vec<u8>,
 }
 
-/// How starting or stopping went.
+/// The result of a job, such as a start or a stop.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(super) enum Outcome {
     Done,
-    /// systemd's word for the reason.
+    /// With systemd's result name, such as `exit-code`.
     Failed(String),
     NotFound,
     Refused(String),
 }
 
-/// Why a service that does not run can't be reloaded; its name stands before it.
+/// The error for reloading an inactive service. It follows the service's name.
 pub(super) const NOT_ACTIVE: &str = "is not active, cannot reload.";
 
 /// All services of a node.
@@ -43,9 +43,9 @@ pub(super) struct Manager {
     pub(super) services: BTreeMap<String, Service>,
     pub(super) pipes: Vec<Pipe>,
     pub(super) journal: Journal,
-    /// Sessions of a service's earlier commands, for killing what they left.
+    /// The session IDs of each service's commands, used to find and kill its processes.
     leaders: BTreeMap<String, Vec<i32>>,
-    /// When the node began.
+    /// When the node booted.
     booted: Instant,
 }
 
@@ -60,7 +60,7 @@ impl Manager {
         }
     }
 
-    /// Loads a unit that is not loaded yet. `Ok(false)`: there is none.
+    /// Loads a unit if necessary. Returns false if it doesn't exist.
     pub(super) fn load(&mut self, name: &str) -> Result<bool> {
         if self.services.contains_key(name) {
             return Ok(true);
@@ -72,7 +72,7 @@ impl Manager {
         Ok(true)
     }
 
-    /// Reads all unit files again; what runs goes on.
+    /// Reloads all unit files without affecting running services.
     pub(super) fn reload_files(&mut self) {
         self.services
             .retain(|name, service| match Unit::load(name) {
@@ -84,7 +84,7 @@ impl Manager {
             });
     }
 
-    /// Starts a service unless it is started or being so.
+    /// Starts a service unless it is already active or activating.
     pub(super) fn start(&mut self, name: &str) -> Outcome {
         match self.load(name) {
             Ok(true) => {}
@@ -168,8 +168,7 @@ impl Manager {
         Outcome::Done
     }
 
-    /// Begins the command that the phase stands for, or goes on to the next
-    /// phase when there is none.
+    /// Spawns the current phase's next command, or advances to the next phase if there is none.
     fn step(&mut self, name: &str) {
         loop {
             let Some(service) = self.services.get_mut(name) else {
@@ -230,7 +229,7 @@ impl Manager {
         }
     }
 
-    /// The start is over, well.
+    /// Completes a successful start.
     fn settle_start(&mut self, name: &str) {
         let Some(service) = self.services.get_mut(name) else {
             return;
@@ -279,7 +278,7 @@ impl Manager {
         }
     }
 
-    /// A process has ended. Whether it belonged to a service.
+    /// Handles the exit of a process, if it is a service's main or control process.
     pub(super) fn ended(&mut self, end: &End) {
         let owner = self.services.iter().find_map(|(name, service)| {
             (service.main == Some(end.pid) || service.control == Some(end.pid))
@@ -312,7 +311,7 @@ impl Manager {
             Phase::StartPost(_) => (&service.unit.start_post, "ExecStartPost"),
             Phase::Reload(_) => (&service.unit.reload, "ExecReload"),
             Phase::Stop(_) => (&service.unit.stop, "ExecStop"),
-            // Killed on the way down.
+            // Killed while the service was stopping.
             _ => return self.check_stopped(name),
         };
         let index = match service.phase {
@@ -374,9 +373,9 @@ impl Manager {
             Phase::Start(_) if service.unit.kind == Type::Forking && clean => {
                 self.adopt_daemon(name);
             }
-            // It ended before it said READY=1.
+            // It exited before sending READY=1.
             Phase::Start(_) => self.fail(name, if clean { "protocol" } else { result }),
-            // Told when ExecStartPost has ended.
+            // Handled once ExecStartPost exits.
             Phase::StartPost(_) if service.control.is_some() => {}
             Phase::Stop(_) => {}
             Phase::StopSignal | Phase::StopKill => self.check_stopped(name),
@@ -392,7 +391,7 @@ impl Manager {
         }
     }
 
-    /// The program of a forking service has ended; what it left behind is the service.
+    /// Finds the main process of a `Type=forking` service after its parent has exited.
     fn adopt_daemon(&mut self, name: &str) {
         let left = members(&self.leaders_of(name));
         let Some(service) = self.services.get_mut(name) else {
@@ -412,10 +411,10 @@ impl Manager {
             None => left.first().copied(),
         };
         let Some(main) = main else {
-            // Nothing was left behind: it has done its work.
+            // No daemon remains, so the service is finished.
             return self.signal_stop(name);
         };
-        // A daemon begins a session of its own, by which its children are found.
+        // A daemon starts its own session. Track it in order to find its children.
         if let Ok(session) = nix::unistd::getsid(Some(nix::unistd::Pid::from_raw(main))) {
             let leaders = self.leaders.entry(name.to_owned()).or_default();
             leaders.extend([session.as_raw(), main]);
@@ -425,7 +424,7 @@ impl Manager {
         self.step(name);
     }
 
-    /// Ends what is left of a service that could not be started.
+    /// Records a failed start and stops the service's remaining processes.
     fn fail(&mut self, name: &str, result: &'static str) {
         if let Some(service) = self.services.get_mut(name) {
             service.result = result;
@@ -433,7 +432,7 @@ impl Manager {
         self.signal_stop(name);
     }
 
-    /// The sessions that a service's commands have begun.
+    /// The session IDs of a service's commands.
     pub(super) fn leaders_of(&self, name: &str) -> Vec<i32> {
         self.leaders.get(name).cloned().unwrap_or_default()
     }

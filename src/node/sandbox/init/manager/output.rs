@@ -1,4 +1,4 @@
-//! Output of services on its way into the journal.
+//! Copies the output of services to the journal.
 
 use std::fs;
 use std::io::Read as _;
@@ -7,8 +7,7 @@ use std::os::fd::AsRawFd as _;
 use super::Manager;
 
 impl Manager {
-    /// Reads what a service has printed so far, so that it stands before its end
-    /// in the journal.
+    /// Reads a service's pending output, so that it precedes the exit message in the journal.
     pub(super) fn drain(&mut self, name: &str) {
         for index in (0..self.pipes.len()).rev() {
             if self.pipes[index].unit == name {

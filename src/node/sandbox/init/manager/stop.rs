@@ -1,4 +1,4 @@
-//! Stops, restarts and what is due by the clock.
+//! Stopping, restarting, reloading and timeouts.
 
 use std::time::{Duration, Instant};
 
@@ -10,7 +10,7 @@ use super::super::unit::{Restart, Type, Unit};
 use super::{Manager, NOT_ACTIVE, Outcome};
 
 impl Manager {
-    /// Stops a service. Its end is told by its phase.
+    /// Begins to stop a service. Its phase shows when it has stopped.
     pub(in super::super) fn stop(&mut self, name: &str) -> Outcome {
         match self.load(name) {
             Ok(true) => {}
@@ -102,13 +102,13 @@ impl Manager {
         Outcome::Done
     }
 
-    /// The commands of ExecReload are over; the service goes on in either case.
+    /// Finishes a reload. The service keeps running whether or not it succeeded.
     pub(super) fn end_reload(&mut self, name: &str, result: &'static str) {
         let Some(service) = self.services.get_mut(name) else {
             return;
         };
         service.deadline = None;
-        // One that was killed because it took too long has failed for that reason.
+        // Don't overwrite a timeout with the signal that enforced it.
         if service.reload_result == "success" {
             service.reload_result = result;
         }
@@ -145,8 +145,7 @@ impl Manager {
         self.check_stopped(name);
     }
 
-    /// Whether nothing is left of a service that is being stopped; then it is
-    /// dead, failed, or due to start again.
+    /// If a stopping service has no processes left, marks it dead or failed, or restarts it.
     pub(in super::super) fn check_stopped(&mut self, name: &str) {
         let Some(service) = self.services.get(name) else {
             return;
@@ -195,7 +194,7 @@ impl Manager {
             self.journal.tell(name, &format!("Failed to start {text}."));
         }
         if again {
-            // Whatever comes of it, who waits for the restart has waited enough.
+            // Clear the flag even if the start fails, so that a waiting `systemctl` returns.
             service.again = false;
             service.enter(Phase::Dead);
             self.start(name);
@@ -211,7 +210,7 @@ impl Manager {
         }
     }
 
-    /// When something has to happen without an event.
+    /// The earliest timeout, restart or timer.
     pub(in super::super) fn next_deadline(&self) -> Option<Instant> {
         self.services
             .values()
@@ -219,7 +218,7 @@ impl Manager {
             .min()
     }
 
-    /// Does what is due.
+    /// Handles expired deadlines.
     pub(in super::super) fn tick(&mut self) {
         let now = Instant::now();
         let due: Vec<String> = self
@@ -274,8 +273,7 @@ impl Manager {
         }
     }
 
-    /// Whether any service is on its way down, for processes that are nobody's
-    /// children but a service's members.
+    /// Polls stopping services, because we get no SIGCHLD for processes that aren't our children.
     pub(in super::super) fn recheck(&mut self) {
         let names: Vec<String> = self
             .services

@@ -1,4 +1,4 @@
-//! Timers: units that start other units by the clock.
+//! Timer units, which start other units on a schedule.
 
 use std::time::{Duration, Instant};
 
@@ -8,7 +8,7 @@ use super::super::service::{Phase, Service};
 use super::{Manager, Outcome};
 
 impl Manager {
-    /// Begins to wait for a timer's next moment.
+    /// Activates a timer.
     pub(super) fn start_timer(&mut self, name: &str) -> Outcome {
         let Some(service) = self.services.get(name) else {
             return Outcome::NotFound;
@@ -29,7 +29,7 @@ impl Manager {
         Outcome::Done
     }
 
-    /// Sets a waiting timer to its next moment. `fresh`: it has not elapsed yet.
+    /// Schedules a timer's next trigger. `fresh` means that the timer has just been started.
     fn arm(&mut self, name: &str, fresh: bool) {
         let Some(timer) = self.services.get(name) else {
             return;
@@ -57,9 +57,9 @@ impl Manager {
         let boot = self.booted;
         let once = settings.once.iter().map(|span| begun + *span);
         let once = once.chain(settings.after_boot.iter().map(|span| boot + *span));
-        // Each elapses once: at the timer's start those that are past do, later they have.
+        // One-shot triggers in the past fire when the timer starts, and never again.
         moments.extend(once.filter(|moment| fresh || *moment > now).map(dated));
-        // What never ran is counted from nowhere, and a unit's end from no moment of its run.
+        // Relative triggers need an earlier run; OnUnitInactiveSec= also needs the unit idle.
         let idle = target.is_none_or(|target| target.phase.is_idle());
         let started = target.and_then(|target| target.begun).max(timer.elapsed);
         let ended = target.and_then(|target| target.ended).max(timer.elapsed);
@@ -80,13 +80,13 @@ impl Manager {
         }
     }
 
-    /// A timer's moment has come.
+    /// Fires a timer.
     pub(super) fn elapse(&mut self, name: &str) {
         let Some(timer) = self.services.get_mut(name) else {
             return;
         };
         timer.elapsed = Some(Instant::now());
-        // The two clocks may differ by a hair: what has elapsed is not to come again.
+        // The monotonic and wall clocks can differ slightly. Don't fire twice for the same time.
         let now = Timestamp::now().as_microsecond();
         timer.last_trigger = now.max(timer.next_trigger);
         let target = timer.triggers();
@@ -96,7 +96,7 @@ impl Manager {
         self.arm(name, false);
     }
 
-    /// Sets timers again whose unit began or ended since, which they may count from.
+    /// Reschedules relative timers whose unit has started or stopped in the meantime.
     pub(in super::super) fn rearm(&mut self) {
         let moved = |timer: &Service| {
             let target = self.services.get(&timer.triggers());

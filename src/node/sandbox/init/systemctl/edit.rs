@@ -1,4 +1,4 @@
-//! `systemctl edit`: a drop-in, or the whole unit file, in the learner's editor.
+//! `systemctl edit`: opens a drop-in, or the whole unit file, in an editor.
 
 use std::fs;
 use std::io::Read as _;
@@ -10,14 +10,14 @@ use super::Options;
 use crate::error::{Context as _, Error, Result};
 
 const OWN: &str = "/etc/systemd/system";
-/// Between these lines stands what is kept, as in systemd.
+/// As in systemd, only the text between these markers is saved.
 const BEGIN: &str =
     "### Anything between here and the comment below will become the contents of the drop-in file";
 const END: &str = "### Edits below this comment will be discarded";
 /// Tried in this order when the environment names none (systemctl(1), SYSTEMD_EDITOR).
 const EDITORS: [&str; 5] = ["editor", "nano", "vim", "vi", "ed"];
 
-/// Whether anything was changed is told; the caller reloads.
+/// Edits and installs the file. The caller reloads the units.
 pub(super) fn run(units: &[String], options: &Options) -> Result<u8> {
     let [name] = units else {
         return Err(Error::Unit("Too few or too many arguments.".to_owned()));
@@ -56,7 +56,7 @@ pub(super) fn run(units: &[String], options: &Options) -> Result<u8> {
         return Ok(0);
     }
     if let Some(parent) = target.parent() {
-        fs::create_dir_all(parent).context("make the drop-in's directory")?;
+        fs::create_dir_all(parent).context("create the drop-in's directory")?;
     }
     fs::write(&target, wanted).with_context(|| format!("write {}", target.display()))?;
     if !options.quiet {
@@ -65,7 +65,7 @@ pub(super) fn run(units: &[String], options: &Options) -> Result<u8> {
     Ok(0)
 }
 
-/// What the learner's editor leaves.
+/// Opens a draft in the editor and returns the text to save.
 fn ask(target: &Path, before: &str, unit: &Unit, full: bool) -> Result<String> {
     let draft = if full {
         before.to_owned()
@@ -117,7 +117,7 @@ fn edit(path: &Path) -> Result<()> {
     ))
 }
 
-/// What stands between the comments; everything if they are gone.
+/// The text between the markers, or all of it if they were deleted.
 fn kept(text: &str) -> String {
     let after = text.split_once(BEGIN).map_or(text, |(_, after)| after);
     let inner = after.split_once(END).map_or(after, |(inner, _)| inner);

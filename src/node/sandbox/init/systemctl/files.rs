@@ -1,4 +1,4 @@
-//! Verbs that are about unit files: enable, disable, mask, cat…
+//! Commands for unit files: enable, disable, mask, cat…
 
 use std::fs;
 use std::io;
@@ -14,7 +14,7 @@ use crate::error::{Context as _, Error, Result};
 
 const OWN: &str = "/etc/systemd/system";
 
-/// systemd's word for how a unit file is installed; `None`: there is none.
+/// The unit file's state, as `is-enabled` prints it; `None` if the file doesn't exist.
 pub(super) fn enablement(name: &str) -> Option<&'static str> {
     let own = Path::new(OWN).join(name);
     if fs::read_link(&own).is_ok_and(|target| target == Path::new("/dev/null")) {
@@ -39,7 +39,7 @@ fn is_wanted(name: &str) -> bool {
     wanting_links(name).next().is_some()
 }
 
-/// Links to a unit below `*.wants` and `*.requires`, whoever has made them.
+/// All links to a unit in `*.wants` and `*.requires`, including those created by hand.
 fn wanting_links(name: &str) -> impl Iterator<Item = PathBuf> {
     fs::read_dir(OWN)
         .into_iter()
@@ -163,7 +163,7 @@ fn unmask(name: &str, options: &Options) -> Result<()> {
     Ok(())
 }
 
-/// What `systemctl` says about changed links goes to standard error.
+/// Reports a changed link on standard error, like `systemctl`.
 fn tell(options: &Options, text: &str) {
     if !options.quiet {
         eprintln!("{text}");

@@ -1,5 +1,4 @@
-//! The applet `systemctl`: what a cluster's operator needs of it, in systemd's
-//! words.
+//! The applet `systemctl`: the subset that a cluster operator needs, with systemd's messages.
 
 mod edit;
 mod files;
@@ -18,7 +17,7 @@ use super::unit::full_name;
 use super::words::{apart, is_pattern, matches};
 use crate::error::{Error, Result};
 
-/// What was asked for besides verb and units.
+/// The command-line options.
 #[derive(Debug, Default)]
 struct Options {
     now: bool,
@@ -36,13 +35,13 @@ struct Options {
     states: Vec<String>,
     types: Vec<String>,
     signal: Option<String>,
-    /// Of `edit`.
+    /// For `edit`.
     drop_in: Option<String>,
     stdin: bool,
 }
 
 impl Options {
-    /// Whether a unit is of a type that was asked for.
+    /// Whether a unit matches `--type`.
     fn is_of_type(&self, name: &str) -> bool {
         let kind = name.rsplit_once('.').map_or("", |(_, kind)| kind);
         self.types.is_empty() || self.types.iter().any(|one| one == kind)
@@ -113,8 +112,8 @@ pub(crate) fn run(args: &[OsString]) -> ExitCode {
     }
 }
 
-/// The applet `service`: `systemctl` with its words the other way round.
-/// Source: `service.in` of Debian's init-system-helpers, 1.66.
+/// The applet `service`: `systemctl` with its arguments swapped. Source: `service.in` in Debian's
+/// init-system-helpers 1.66.
 pub(crate) fn run_service(args: &[OsString]) -> ExitCode {
     const USAGE: &str =
         "Usage: service < option > | --status-all | [ service_name [ command | --full-restart ] ]";
@@ -138,8 +137,8 @@ pub(crate) fn run_service(args: &[OsString]) -> ExitCode {
     run(&asked.collect::<Vec<_>>())
 }
 
-/// Patterns stand for the loaded units that they match. Verbs that list have patterns of
-/// their own. `Err`: there is nothing to do.
+/// Expands globs to the loaded units they match, except for the `list-` commands, which do their
+/// own matching. `Err` is the status to exit with if there is nothing to do.
 fn expand(verb: &str, units: Vec<String>) -> std::result::Result<Vec<String>, ExitCode> {
     let lists = ["list-units", "list-unit-files", "list-timers"].contains(&verb);
     if lists || !units.iter().any(|name| is_pattern(name)) {
@@ -220,7 +219,7 @@ fn parse(words: &[String]) -> Result<(Options, Vec<String>), String> {
             "-s" | "--signal" => options.signal = Some(argument()?),
             "--failed" => options.states.push("failed".to_owned()),
             "-h" | "--help" => return Err(String::new()),
-            "--version" => return Err("this node's init is kubedrill's, not systemd".to_owned()),
+            "--version" => return Err("this node runs kubedrill's init, not systemd".to_owned()),
             other if other.starts_with('-') && other.len() > 1 => {
                 return Err(format!("systemctl: unrecognized option '{other}'"));
             }
@@ -307,7 +306,7 @@ fn all_units() -> Result<Vec<(String, Info)>> {
             .into_iter()
             .filter_map(|(name, info)| Some((name, info?)))
             .collect()),
-        _ => Err(Error::Unit("process 1 gave another answer".to_owned())),
+        _ => Err(Error::Unit("unexpected response from init".to_owned())),
     }
 }
 
@@ -319,7 +318,7 @@ fn infos(units: &[String]) -> Result<Vec<(String, Option<Info>)>> {
             system::reach_targets(&mut units);
             Ok(units)
         }
-        _ => Err(Error::Unit("process 1 gave another answer".to_owned())),
+        _ => Err(Error::Unit("unexpected response from init".to_owned())),
     }
 }
 
@@ -335,7 +334,7 @@ fn jobs(verb: &str, units: &[String], options: &Options) -> Result<u8> {
         wait: !options.no_block,
     };
     let Response::Jobs(jobs) = ask(&request)? else {
-        return Err(Error::Unit("process 1 gave another answer".to_owned()));
+        return Err(Error::Unit("unexpected response from init".to_owned()));
     };
     let mut code = 0;
     for (name, outcome) in jobs {
@@ -386,7 +385,7 @@ fn jobs(verb: &str, units: &[String], options: &Options) -> Result<u8> {
 }
 
 fn absent(verb: &str) -> &'static str {
-    // systemd says "not loaded" of what was to be stopped.
+    // For `stop`, systemd says "not loaded".
     if verb == "stop" { "loaded" } else { "found" }
 }
 

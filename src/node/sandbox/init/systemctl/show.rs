@@ -1,4 +1,4 @@
-//! Verbs that show what runs: status, show, list-units, is-active.
+//! Commands that show the state of units: status, show, list-units, is-active.
 
 use std::fs;
 
@@ -32,7 +32,7 @@ pub(super) fn check(verb: &str, units: &[String], options: &Options) -> Result<u
     Ok(code)
 }
 
-/// Whether a unit is meant; no patterns mean all.
+/// Whether a unit matches any pattern. An empty list matches all units.
 pub(super) fn fits(patterns: &[String], name: &str) -> bool {
     patterns.is_empty() || patterns.iter().any(|pattern| matches(pattern, name))
 }
@@ -88,7 +88,7 @@ pub(super) fn list(patterns: &[String], options: &Options) -> Result<u8> {
     Ok(0)
 }
 
-/// What stands below a list of units (systemd 252 `output_units_list`).
+/// The legend below a list of units (systemd 252 `output_units_list`).
 fn legend(count: usize, options: &Options) -> String {
     let mut text = String::new();
     if count > 0 {
@@ -337,14 +337,14 @@ pub(super) fn time_span(micros: u64) -> String {
     }
 }
 
-/// `list-timers`: what waits, and for when.
+/// `systemctl list-timers`.
 pub(super) fn timers(patterns: &[String], options: &Options) -> Result<u8> {
     let mut found: Vec<(String, Info)> = all_units()?
         .into_iter()
         .filter(|(name, info)| name.ends_with(".timer") && (options.all || info.sub == "waiting"))
         .filter(|(name, _)| fits(patterns, name))
         .collect();
-    // Those that will never elapse again stand last.
+    // Timers that will never fire again come last.
     found.sort_by_key(|(_, info)| match info.next {
         0 => i64::MAX,
         next => next,
@@ -449,8 +449,8 @@ pub(super) fn properties(units: &[String], options: &Options) -> Result<u8> {
     Ok(0)
 }
 
-/// What a unit starts, and with which environment, in the words of `systemctl show`
-/// (systemd 252 `src/systemctl/systemctl-show.c`). Empty properties are left out, as there.
+/// A unit's command and environment as `systemctl show` prints them (systemd 252
+/// `src/systemctl/systemctl-show.c`). Empty properties are omitted.
 fn commands(info: &Info) -> Vec<(&'static str, String)> {
     let mut rows = Vec::new();
     if !info.start_command.is_empty() {

@@ -1,5 +1,4 @@
-//! What `systemctl` tells of the node as a whole, and the targets that a node has reached once
-//! it runs.
+//! `systemctl status` for the whole node, and the standard targets.
 
 use super::super::journal::stamp;
 use super::super::journalctl::host;
@@ -8,8 +7,7 @@ use super::width::shorten;
 use super::{Info, Options, all_units, colours};
 use crate::error::Result;
 
-/// Targets of systemd that are reached when a machine is up. Here they are names that units
-/// are wanted by, and nothing else.
+/// The targets that are active on any booted machine. Here they are only names for WantedBy=.
 const REACHED: [(&str, &str); 11] = [
     ("basic.target", "Basic System"),
     ("local-fs.target", "Local File Systems"),
@@ -24,7 +22,7 @@ const REACHED: [(&str, &str); 11] = [
     ("timers.target", "Timer Units"),
 ];
 
-/// Has the targets that every running machine has reached be active.
+/// Reports the standard targets as active.
 pub(super) fn reach_targets(units: &mut [(String, Option<Info>)]) {
     for (name, info) in units {
         if name == "default.target" {
@@ -47,7 +45,7 @@ pub(super) fn reach_targets(units: &mut [(String, Option<Info>)]) {
     }
 }
 
-/// When process 1 was started, in microseconds since 1970; 0 if that can't be told.
+/// When init started, in microseconds since 1970; 0 if unknown.
 fn booted() -> i64 {
     let uptime = || -> Option<f64> {
         let text = std::fs::read_to_string("/proc/uptime").ok()?;
@@ -94,7 +92,7 @@ pub(super) fn status(options: &Options, columns: Option<usize>) -> Result<u8> {
     Ok(0)
 }
 
-/// Who runs, by unit.
+/// The process tree, grouped by unit.
 fn tree(units: &[(String, Info)]) -> Vec<String> {
     let running: Vec<_> = units
         .iter()

@@ -1,11 +1,11 @@
-//! Lines that a terminal has no room for, as `systemctl status` shortens them.
+//! Shortens long lines as `systemctl status` does.
 
 use std::io::IsTerminal as _;
 
 use super::super::journal::Reader;
 use super::super::journalctl::host;
 
-/// How wide a line may be; `None` where nobody looks, or all is wanted.
+/// The maximum line width; `None` with `--full` or without a terminal.
 pub(super) fn columns(full: bool) -> Option<usize> {
     if full || !std::io::stdout().is_terminal() {
         return None;
@@ -16,12 +16,12 @@ pub(super) fn columns(full: bool) -> Option<usize> {
     Some(of_variable.or_else(of_window).unwrap_or(80))
 }
 
-/// `text` with an ellipsis in the place of what is too much, after `percent` of what is kept
-/// (systemd `ellipsize_mem`); `None` if it fits.
+/// Shortens `text` with an ellipsis placed `percent` of the way along (systemd `ellipsize_mem`);
+/// `None` if it fits.
 pub(super) fn shorten(text: &str, columns: Option<usize>, percent: usize) -> Option<String> {
     let columns = columns?;
     let length = text.chars().count();
-    // With less room there is nothing to show of it.
+    // Fewer than three columns would show nothing useful.
     if length <= columns || columns < 3 {
         return None;
     }
@@ -41,7 +41,7 @@ pub(super) fn last_lines(name: &str, count: usize, columns: Option<usize>) -> (S
     while let Some(entry) = reader.next() {
         if entry.unit == name {
             let line = entry.line(&host);
-            // All lines of an entry begin with as much as the first one.
+            // Continuation lines are indented by the width of the first line's prefix.
             let first = entry.message.split('\n').next().unwrap_or_default();
             let head = line.find('\n').unwrap_or(line.len()) - first.len();
             lines.push_back((line, head));

@@ -1,11 +1,11 @@
-//! Moments that come again, as timers write them (systemd.time(7), "Calendar Events"):
-//! `daily`, `*-*-* 02:30:00`, `Mon..Fri *:0/15`.
+//! Calendar expressions for timers (systemd.time(7), "Calendar Events"): `daily`, `*-*-* 02:30:00`,
+//! `Mon..Fri *:0/15`.
 
 use jiff::civil::{Date, Weekday};
 use jiff::tz::TimeZone;
 use jiff::{ToSpan as _, Zoned};
 
-/// How many days ahead a moment is looked for: the 29th of February may be eight years off.
+/// How many days to search ahead. The next 29 February can be eight years away.
 const DAYS: usize = 366 * 9;
 
 const WEEKDAYS: [&str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
@@ -26,7 +26,7 @@ pub(in super::super) struct Calendar {
     utc: bool,
 }
 
-/// The values that one part takes; none means all.
+/// The values that one field matches; `None` matches all.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Field(Option<Vec<Values>>);
 
@@ -62,7 +62,7 @@ impl Field {
                 None if range == "*" => (least, most),
                 None => {
                     let from = range.parse().ok()?;
-                    // With a step a single value is where counting begins.
+                    // With a step, a single value is the start of the range.
                     (from, if step.is_some() { most } else { from })
                 }
             };
@@ -77,7 +77,7 @@ impl Field {
 }
 
 impl Calendar {
-    /// `None`: it is no such expression.
+    /// `None` if the expression is invalid.
     pub(in super::super) fn parse(text: &str) -> Option<Calendar> {
         let full = match text.trim().to_ascii_lowercase().as_str() {
             "minutely" => "*-*-* *:*:00",
@@ -134,7 +134,8 @@ impl Calendar {
         })
     }
 
-    /// The first such moment after `now`, in its time zone; `None`: there is none any more.
+    /// The first match after `now`, in its time zone unless the expression says UTC; `None` if
+    /// there are no more.
     pub(in super::super) fn next(&self, now: &Zoned) -> Option<Zoned> {
         let now = match self.utc {
             true => now.with_time_zone(TimeZone::UTC),
@@ -168,7 +169,7 @@ impl Calendar {
             && self.days.holds(i16::from(date.day()))
     }
 
-    /// The times of a day, in order.
+    /// The matching times of day, in order.
     fn times(&self) -> impl Iterator<Item = (i8, i8, i8)> {
         let hours = (0..24i8).filter(|hour| self.hours.holds(i16::from(*hour)));
         hours.flat_map(move |hour| {
@@ -181,7 +182,7 @@ impl Calendar {
     }
 }
 
-/// `Mon`, `Mon,Thu`, `Mon..Fri`, in short or in full.
+/// Parses `Mon`, `Mon,Thu` or `Mon..Fri`, with short or full names.
 fn parse_weekdays(word: &str) -> Option<Vec<u8>> {
     let day = |name: &str| {
         let name = name.to_ascii_lowercase();
@@ -196,7 +197,7 @@ fn parse_weekdays(word: &str) -> Option<Vec<u8>> {
         match part.split_once("..") {
             Some((from, to)) => {
                 let (from, to) = (day(from)?, day(to)?);
-                // From Friday to Monday goes over the week's end.
+                // A range such as `Fri..Mon` wraps around.
                 let count = (to + 7 - from) % 7;
                 days.extend((0..=count).map(|step| (from + step) % 7));
             }

@@ -1,5 +1,5 @@
-//! Unit files as systemd reads them (systemd.unit(5), systemd.service(5)), as
-//! far as services go. Settings that are not known are ignored, as there.
+//! Parses unit files for services and timers (systemd.unit(5), systemd.service(5)). Unknown
+//! settings are ignored, as in systemd.
 
 mod calendar;
 mod timer;
@@ -12,7 +12,7 @@ use super::words::{duration, is_pattern, limit, split_words};
 use crate::error::{Error, Result};
 pub(super) use timer::Timer;
 
-/// Where unit files are looked for, the first one wins.
+/// The unit search path, in order of precedence.
 pub(super) const PATHS: [&str; 4] = [
     "/etc/systemd/system",
     "/run/systemd/system",
@@ -20,7 +20,7 @@ pub(super) const PATHS: [&str; 4] = [
     "/usr/lib/systemd/system",
 ];
 
-/// When a service is taken for started.
+/// Type=: when a service counts as started.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Type {
     /// At once.
@@ -36,7 +36,7 @@ pub(super) enum Type {
 }
 
 impl Type {
-    /// As a unit file writes it.
+    /// The value as written in a unit file.
     pub(super) fn word(self) -> &'static str {
         match self {
             Type::Simple => "simple",
@@ -60,7 +60,7 @@ pub(super) enum Restart {
 }
 
 impl Restart {
-    /// As a unit file writes it.
+    /// The value as written in a unit file.
     pub(super) fn word(self) -> &'static str {
         match self {
             Restart::No => "no",
@@ -94,7 +94,7 @@ pub(super) struct Unit {
     pub(super) name: String,
     pub(super) path: PathBuf,
     pub(super) drop_ins: Vec<PathBuf>,
-    /// When each of its files was changed last, to tell that one was since.
+    /// The modification time of each file when it was loaded, for detecting changes.
     pub(super) read: Vec<(PathBuf, Option<SystemTime>)>,
     pub(super) description: String,
     pub(super) documentation: Vec<String>,
@@ -111,33 +111,33 @@ pub(super) struct Unit {
     pub(super) reload: Vec<Command>,
     pub(super) restart: Restart,
     pub(super) restart_delay: Duration,
-    /// `None`: never gives up.
+    /// `None` means no timeout.
     pub(super) start_timeout: Option<Duration>,
     pub(super) stop_timeout: Option<Duration>,
     pub(super) start_limit: Option<(Duration, u32)>,
     pub(super) user: Option<String>,
     pub(super) group: Option<String>,
     pub(super) environment: Vec<(String, String)>,
-    /// Files with more, and whether each may be absent.
+    /// EnvironmentFile=: each path, and whether it is optional.
     pub(super) environment_files: Vec<(PathBuf, bool)>,
     pub(super) directory: Option<PathBuf>,
     pub(super) remain_after_exit: bool,
-    /// Where a forking service says which process is its main one.
+    /// PIDFile=, for forking services.
     pub(super) pid_file: Option<PathBuf>,
     pub(super) identifier: Option<String>,
     pub(super) kill_signal: i32,
     /// KillMode=process or mixed: only the main process gets the first signal.
     pub(super) kill_main_only: bool,
     pub(super) open_files: Option<u64>,
-    /// Directories below /run, /var/lib, /var/log that are made for it.
+    /// Directories to create for it: RuntimeDirectory=, StateDirectory= and so on.
     pub(super) directories: Vec<PathBuf>,
-    /// Of a `.timer` unit.
+    /// The `[Timer]` section.
     pub(super) timer: Timer,
-    /// What it asks for and this init refuses, by name.
+    /// Why the unit can't be started, if it can't.
     pub(super) refused: Option<String>,
 }
 
-/// `etcd` means `etcd.service`; a pattern means what it says.
+/// Appends `.service` unless the name has a unit suffix or is a glob.
 pub(super) fn full_name(name: &str) -> String {
     let kinds = [
         ".service", ".target", ".timer", ".socket", ".mount", ".path", ".slice", ".scope",
@@ -149,7 +149,7 @@ pub(super) fn full_name(name: &str) -> String {
     }
 }
 
-/// The file of a unit, also that of `name@.service` for an instance.
+/// Finds a unit's file. An instance falls back to its template, `name@.service`.
 pub(super) fn find(name: &str) -> Option<PathBuf> {
     let template = name
         .split_once('@')
@@ -175,7 +175,7 @@ fn find_drop_ins(name: &str) -> Vec<PathBuf> {
                 .is_some_and(|extension| extension == "conf")
         })
         .collect();
-    // The first directory hides equal names of the later ones.
+    // A drop-in overrides those of the same name in later directories.
     let mut names: Vec<_> = Vec::new();
     found.retain(|path| {
         let name = path.file_name().map(ToOwned::to_owned);
@@ -227,7 +227,7 @@ impl Unit {
         Ok(Some(unit))
     }
 
-    /// Whether a file of it was changed since it was loaded.
+    /// Whether any of its files has changed since it was loaded.
     pub(super) fn is_outdated(&self) -> bool {
         self.read
             .iter()

@@ -9,17 +9,17 @@ use crate::init::words::duration;
 #[derive(Debug, Clone, Default)]
 pub(in super::super) struct Timer {
     pub(in super::super) calendar: Vec<Calendar>,
-    /// OnActiveSec=: once, so long after the timer was started.
+    /// OnActiveSec=: once, this long after the timer started.
     pub(in super::super) once: Vec<Duration>,
-    /// OnBootSec= and OnStartupSec=: once, so long after the node was.
+    /// OnBootSec= and OnStartupSec=: once, this long after the node booted.
     pub(in super::super) after_boot: Vec<Duration>,
-    /// OnUnitActiveSec=: after the unit was started last.
+    /// OnUnitActiveSec=: this long after the unit last started.
     pub(in super::super) after_start: Vec<Duration>,
-    /// OnUnitInactiveSec=: after the unit ended last.
+    /// OnUnitInactiveSec=: this long after the unit last stopped.
     pub(in super::super) after_end: Vec<Duration>,
     /// Unit=; by default the service of the same name.
     pub(in super::super) unit: Option<String>,
-    /// A setting that can't be understood, in systemd's words.
+    /// systemd's error message for an invalid setting.
     pub(in super::super) trouble: Option<String>,
 }
 
@@ -35,7 +35,7 @@ impl Timer {
 
     pub(super) fn set(&mut self, key: &str, value: &str) {
         if key.starts_with("On") && value.is_empty() {
-            // An empty assignment takes back all that came before, whatever its kind.
+            // An empty assignment resets the triggers of all kinds.
             *self = Self {
                 unit: self.unit.take(),
                 ..Self::default()
