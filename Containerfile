@@ -4,9 +4,9 @@
 #   docker run -it --rm --security-opt seccomp=unconfined --security-opt apparmor=unconfined \
 #     --security-opt systempaths=unconfined kubedrill start etcd-backup-restore
 #
-# The same with podman. A lab is made of user namespaces, with mounts and a /proc of their own:
-# Docker's seccomp and AppArmor profiles refuse those, and so does the kernel while parts of
-# /proc are hidden. No privileges are needed: kubedrill runs as an ordinary user.
+# Podman works the same way. Labs need user namespaces with their own mounts and /proc.
+# Docker's seccomp and AppArmor profiles forbid those, and so does the kernel while parts of
+# /proc are masked. No privileges are needed: kubedrill runs as an ordinary user.
 
 FROM docker.io/library/rust:1-slim-trixie AS build
 RUN useradd --create-home build
@@ -16,14 +16,14 @@ COPY --chown=build . .
 RUN cargo build --release --locked --bin kubedrill
 
 FROM docker.io/library/debian:trixie-slim
-# What people type on nodes: these have the programs of this image.
+# Tools for students: the nodes use the programs in this image.
 RUN apt-get update \
  && apt-get install --yes --no-install-recommends \
       bash-completion ca-certificates curl iproute2 iputils-ping jq less libcap2-bin man-db \
       nano openssl procps uidmap vim \
  && rm -rf /var/lib/apt/lists/*
-# The labs' users. As programs of root's, newuidmap and newgidmap would need more rights than a
-# container gives. The range fits into a container that has 65,536 users itself.
+# Subordinate IDs for the labs' users. As setuid programs, newuidmap and newgidmap would need more
+# capabilities than a container has. The range fits in a container that has only 65,536 IDs.
 RUN chmod u-s /usr/bin/newuidmap /usr/bin/newgidmap \
  && setcap cap_setuid=ep /usr/bin/newuidmap \
  && setcap cap_setgid=ep /usr/bin/newgidmap \
@@ -33,7 +33,7 @@ RUN chmod u-s /usr/bin/newuidmap /usr/bin/newgidmap \
  && install --directory --owner=drill --group=drill /var/lib/kubedrill
 COPY --from=build /home/build/kubedrill/target/release/kubedrill /usr/local/bin/
 ENV KUBEDRILL_HOME=/var/lib/kubedrill LANG=C.UTF-8
-# Labs that were left go on in the next container with `-v kubedrill:/var/lib/kubedrill`.
+# To resume labs in a later container, use `-v kubedrill:/var/lib/kubedrill`.
 VOLUME /var/lib/kubedrill
 USER drill
 WORKDIR /home/drill

@@ -14,11 +14,11 @@ concurrency:
 
 jobs:
   gate:
-    # .ci/run brings reference binaries from Debian's packages.
+    # .ci/run gets its reference binaries from Debian's packages.
     runs-on: ubuntu-24.04
     container:
       image: debian:bookworm
-      # The labs' namespaces and mounts.
+      # Labs need to create namespaces and mounts.
       options: --privileged
     timeout-minutes: 90
     steps:

@@ -1,10 +1,10 @@
 name: Release
 
-# A tag such as v0.2.0 makes a release with one static program for each architecture.
+# A tag such as v0.2.0 publishes a release with one static binary per architecture.
 on:
   push:
     tags: ["v*"]
-  # Builds the programs without a release.
+  # A manual run builds the binaries without publishing them.
   workflow_dispatch:
 
 permissions:
@@ -30,13 +30,13 @@ jobs:
           sudo apt-get install --yes --no-install-recommends musl-tools
           rustup toolchain install stable --profile minimal --target "$TARGET"
       - name: Build
-        # ring has C and assembly. Fixed addresses: see build.rs.
+        # ring needs a C compiler. For why the binary is not position-independent, see build.rs.
         run: |
           export "CC_${TARGET//-/_}=musl-gcc"
           RUSTFLAGS="-C relocation-model=static" \
             cargo build --profile dist --locked --bin kubedrill --target "$TARGET"
           install -D "target/$TARGET/dist/kubedrill" "dist/$PROGRAM"
-      - name: Try it, alone in an empty folder
+      - name: Test the binary in an empty directory
         run: |
           if readelf --dynamic "dist/$PROGRAM" | grep NEEDED; then exit 1; fi
           sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
@@ -61,7 +61,7 @@ jobs:
         with:
           path: dist
           merge-multiple: true
-      - name: Publish the programs with their checksums
+      - name: Publish the binaries with their checksums
         env:
           GH_TOKEN: ${{ github.token }}
         run: |
