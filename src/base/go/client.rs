@@ -1,4 +1,4 @@
-//! How Go's clients refuse a server.
+//! Rejects server certificates the way Go's clients do.
 
 use std::sync::Arc;
 
@@ -9,8 +9,8 @@ use rustls::{DigitallySignedStruct, Error, SignatureScheme};
 
 use super::refuse_server;
 
-/// Checks a server's certificate as rustls does, and tells the server as Go does when it
-/// is refused: its log then has the words that people search for.
+/// Verifies a server's certificate with rustls, but rejects it with Go's alert, so that the server
+/// logs the familiar message.
 #[derive(Debug)]
 pub struct GoClient(pub Arc<WebPkiServerVerifier>);
 

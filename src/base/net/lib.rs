@@ -1,5 +1,5 @@
-//! The algorithms that TLS is spoken with: ring's, and keys on the curve P-521, which ring
-//! has not and which etcd's `--auto-tls` makes.
+//! The TLS crypto provider: ring's algorithms plus P-521 keys, which ring lacks but etcd's
+//! `--auto-tls` generates.
 
 #![forbid(unsafe_code)]
 
@@ -20,7 +20,7 @@ use rustls::{Error, SignatureAlgorithm, SignatureScheme};
 
 const SCHEME: SignatureScheme = SignatureScheme::ECDSA_NISTP521_SHA512;
 
-/// What [`rustls::ClientConfig`] and [`rustls::ServerConfig`] are built with.
+/// The provider for building a [`rustls::ClientConfig`] or [`rustls::ServerConfig`].
 #[must_use]
 pub fn provider() -> CryptoProvider {
     let ring = ring::default_provider();
@@ -38,7 +38,7 @@ fn verification(ring: &CryptoProvider) -> &'static WebPkiSupportedAlgorithms {
         let theirs = ring.signature_verification_algorithms;
         let mapping = [theirs.mapping, &[(SCHEME, OURS)]].concat();
         WebPkiSupportedAlgorithms {
-            // They live as long as the program, once.
+            // Leaked only once per process.
             all: Vec::leak([theirs.all, OURS].concat()),
             mapping: Vec::leak(mapping),
         }

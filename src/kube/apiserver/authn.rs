@@ -1,4 +1,4 @@
-//! Who is asking: client certificates, service-account tokens, anonymous.
+//! Authentication: client certificates, service account tokens and anonymous requests.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,7 +29,7 @@ pub struct User {
 }
 
 impl User {
-    /// Nobody in particular.
+    /// The anonymous user.
     pub fn anonymous() -> User {
         User {
             name: "system:anonymous".to_string(),
@@ -50,8 +50,8 @@ impl User {
     }
 }
 
-/// Takes any client certificate during the handshake, as Go's `RequestClientCert`
-/// does: an unknown one is answered with 401 and not with a broken connection.
+/// Accepts any client certificate during the handshake, as Go's `RequestClientCert` does: an
+/// unknown one is answered with 401 and not with a broken connection.
 #[derive(Debug)]
 pub struct LenientVerifier(pub Arc<dyn ClientCertVerifier>);
 
@@ -91,7 +91,7 @@ impl ClientCertVerifier for LenientVerifier {
     }
 }
 
-/// The ways in.
+/// The configured authentication methods.
 pub struct Authenticator {
     clients: Option<Fresh<Arc<dyn ClientCertVerifier>>>,
     front_proxy: Option<Fresh<Arc<dyn ClientCertVerifier>>>,
@@ -115,7 +115,7 @@ pub fn verifier(
 }
 
 impl Authenticator {
-    /// Puts the ways in together. `front_proxy_names` empty allows any name.
+    /// Creates an authenticator. An empty `front_proxy_names` allows any name.
     pub fn new(
         clients: Option<Fresh<Arc<dyn ClientCertVerifier>>>,
         front_proxy: Option<Fresh<Arc<dyn ClientCertVerifier>>>,
@@ -132,7 +132,7 @@ impl Authenticator {
         }
     }
 
-    /// The user of a request; none if the credentials are no good.
+    /// The request's user; `None` if the credentials are invalid.
     pub fn authenticate(
         &self,
         certificates: &[CertificateDer<'static>],

@@ -1,5 +1,5 @@
-//! Connections to etcd, and why they failed, in the words of gRPC-Go: they stand in the
-//! log that people read when the API server does not come up.
+//! Connections to etcd. Failures use grpc-go's messages, which people look for in the log when the
+//! API server won't start.
 
 use std::io;
 use std::pin::Pin;
@@ -15,7 +15,7 @@ use crate::tls::{self, Io};
 /// The type of the frame, which is its fourth byte.
 const SETTINGS: u8 = 4;
 
-/// The last trouble with an endpoint's connections; none while one works.
+/// An endpoint's last connection error; `None` while it is connected.
 #[derive(Clone, Debug, Default)]
 pub struct Trouble(Arc<Mutex<Option<String>>>);
 
@@ -34,7 +34,7 @@ impl Trouble {
     }
 }
 
-/// Connects, and notes what goes wrong then and later.
+/// Connects, recording any error now or later in `trouble`.
 pub async fn dial(
     host: &str,
     port: u16,
@@ -62,8 +62,8 @@ pub async fn dial(
     }
 }
 
-/// A connection that notes why it ended. Who refuses a client's certificate says so
-/// after the handshake only.
+/// A connection that records why it ended. A rejected client certificate only shows after the
+/// handshake.
 pub struct Watched {
     inner: Io,
     trouble: Trouble,

@@ -1,8 +1,8 @@
-//! What a request asks for: path, verb, resource, query, wanted form.
+//! Parses a request's path, verb, resource, query and `Accept` header.
 
 use http::{HeaderMap, Method};
 
-/// A request's path and verb, taken apart as the reference does
+/// A request's path and verb, parsed as in Kubernetes
 /// (`apiserver/pkg/endpoints/request/requestinfo.go`, v0.32).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RequestInfo {
@@ -30,7 +30,7 @@ pub struct RequestInfo {
 }
 
 impl RequestInfo {
-    /// Takes a request apart.
+    /// Parses a request.
     pub fn parse(method: &Method, path: &str, query: &Query) -> RequestInfo {
         let mut info = RequestInfo {
             path: path.to_string(),
@@ -115,7 +115,7 @@ pub fn decode(text: &str) -> String {
     String::from_utf8_lossy(&out).into_owned()
 }
 
-/// What a boolean parameter says: all but `0` and `false` is true, also nothing.
+/// Parses a boolean parameter. Everything except `0` and `false` is true, even an empty value.
 pub fn truth(value: &str) -> bool {
     value != "0" && !value.eq_ignore_ascii_case("false")
 }
@@ -166,7 +166,7 @@ impl Query {
     }
 }
 
-/// How an answer is shaped.
+/// The representation of a response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Shape {
     /// The object or list itself.
@@ -177,7 +177,7 @@ pub enum Shape {
     Metadata(String),
 }
 
-/// The wanted form of an answer.
+/// The negotiated response format.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Accept {
     /// Its shape.
@@ -191,7 +191,7 @@ pub const MEDIA_TYPES: &str =
     "application/json, application/yaml, application/vnd.kubernetes.protobuf";
 
 impl Accept {
-    /// Picks the first acceptable media type; none if there is none that can be made.
+    /// Picks the first supported media type; `None` if there is none.
     pub fn parse(headers: &HeaderMap) -> Option<Accept> {
         let plain = Accept {
             shape: Shape::Plain,

@@ -1,4 +1,4 @@
-//! Where the API server is and who we are, from a kubeconfig.
+//! The API server's address and our credentials, from a kubeconfig.
 
 use std::{path::Path, sync::Arc};
 
@@ -17,7 +17,7 @@ pub struct Access {
     pub port: u16,
     pub(crate) name: ServerName<'static>,
     pub(crate) tls: Arc<ClientConfig>,
-    /// A bearer token; `None` if a certificate says who we are.
+    /// A bearer token; `None` if a certificate is used instead.
     pub(crate) token: Option<String>,
 }
 

@@ -1,4 +1,4 @@
-//! The stream of a watch.
+//! Watch streams.
 
 use bytes::{Buf, BytesMut};
 use http::StatusCode;
@@ -14,7 +14,7 @@ pub enum Event {
     /// Added or modified.
     Applied(Value),
     Deleted(Value),
-    /// Only the resourceVersion of the object means something.
+    /// A bookmark; only the object's `resourceVersion` is meaningful.
     Bookmark(Value),
 }
 
@@ -32,8 +32,7 @@ impl Watch {
         }
     }
 
-    /// The next event, or `None` when the server ended the watch. May be dropped and
-    /// called again.
+    /// The next event, or `None` when the server ended the watch. Cancel-safe.
     ///
     /// # Errors
     /// The connection broke, or the server sent an error (410 means: list again).

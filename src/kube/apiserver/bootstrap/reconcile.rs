@@ -1,4 +1,4 @@
-//! Default roles and bindings get back what they have lost each time the server starts.
+//! Restores missing parts of the default roles and bindings on every start.
 //!
 //! Source: component-helpers `auth/rbac/reconciliation` (1.37).
 
@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 
 use crate::authz::cover;
 
-/// What `current` has to be, so that it allows at least what `expected` does; none if it does,
-/// or if its annotation says to leave it alone.
+/// Returns `current` extended to cover `expected`; `None` if it already does, or if its annotation
+/// disables reconciliation.
 pub fn repaired(current: &Value, expected: &Value) -> Option<Value> {
     if object::annotation(current, "rbac.authorization.kubernetes.io/autoupdate") == "false" {
         return None;
@@ -22,7 +22,7 @@ pub fn repaired(current: &Value, expected: &Value) -> Option<Value> {
         }
     }
     if at(expected, "roleRef").is_object() {
-        // It can't be changed, so this is another binding in the place of the old one.
+        // `roleRef` is immutable, so replace the whole binding.
         if at(current, "roleRef") != at(expected, "roleRef") {
             return Some(expected.clone());
         }

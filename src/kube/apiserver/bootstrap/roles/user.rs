@@ -1,5 +1,5 @@
-//! The roles for people: `view`, `edit` and `admin` are put together from others by a
-//! controller, so that whoever adds a kind can add to them.
+//! The user-facing roles `view`, `edit` and `admin`. They are aggregated, so that add-ons can
+//! extend them.
 
 use serde_json::{Value, json};
 
@@ -10,8 +10,7 @@ fn part_of(name: &str) -> String {
     format!("rbac.authorization.k8s.io/aggregate-to-{name}")
 }
 
-/// All six: each role, and the one with its own rules. Also part of `admin` is `edit`, and of
-/// `edit` `view`.
+/// The three roles and their `aggregate-to` roles. `admin` includes `edit`, which includes `view`.
 pub fn all() -> Vec<(&'static str, Value)> {
     let mut all = Vec::new();
     for (name, larger, rules) in [
@@ -21,7 +20,7 @@ pub fn all() -> Vec<(&'static str, Value)> {
     ] {
         let (kind, mut whole) = role(name, Vec::new());
         if let Some(object) = whole.as_object_mut() {
-            // The controller's to fill.
+            // The aggregation controller fills these in.
             object.remove("rules");
         }
         let selector = json!({"matchLabels": {part_of(name): "true"}});
@@ -124,7 +123,7 @@ fn admin() -> Vec<Value> {
     ]
 }
 
-/// A rule of words with spaces between them; the core group is the empty word.
+/// Builds a rule from space-separated lists. The empty string is the core group.
 fn of(groups: &str, resources: &str, verbs: &[&str]) -> Value {
     let groups: Vec<&str> = groups.split(' ').collect();
     let mut resources: Vec<&str> = resources.split_whitespace().collect();
