@@ -18,7 +18,7 @@ pub fn rfc3339_micro(microseconds: i64) -> String {
     )
 }
 
-/// Seconds since the Unix epoch of an RFC 3339 time; none if it can't be read.
+/// Seconds since the Unix epoch of an RFC 3339 time; `None` if it can't be read.
 pub fn parse(text: &str) -> Option<i64> {
     text.parse::<Timestamp>().ok().map(|time| time.as_second())
 }

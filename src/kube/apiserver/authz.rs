@@ -1,4 +1,4 @@
-//! Who may do what: `system:masters`, the node's own rules, RBAC.
+//! Authorization: `system:masters`, the node authorizer and RBAC.
 //!
 //! Source: `plugin/pkg/auth/authorizer/rbac` and `pkg/registry/rbac/validation` (1.32).
 
@@ -13,14 +13,14 @@ use crate::cache::Cache;
 
 pub mod cover;
 
-/// What is to be allowed.
+/// The request to authorize.
 #[derive(Debug, Clone, Default)]
 pub struct Attributes {
     /// The verb.
     pub verb: String,
     /// API group.
     pub group: String,
-    /// Plural; empty for paths that are no resources.
+    /// The plural name; empty for non-resource paths.
     pub resource: String,
     /// Subresource.
     pub subresource: String,
@@ -41,7 +41,7 @@ impl Attributes {
         }
     }
 
-    /// The refusal in words, without the `is forbidden` in front.
+    /// The denial message, without the `is forbidden` prefix.
     pub fn refusal(&self, user: &User) -> String {
         if self.resource.is_empty() {
             return format!(
@@ -64,12 +64,12 @@ impl Attributes {
     }
 }
 
-/// An answer with its reason.
+/// An authorization decision.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Decision {
     /// Whether it is allowed.
     pub allowed: bool,
-    /// Why (only RBAC's grants and troubles have one).
+    /// The reason. Only RBAC grants and errors have one.
     pub reason: String,
 }
 
@@ -81,7 +81,7 @@ pub struct Authorizer {
     pub node: bool,
     /// RBAC.
     pub rbac: bool,
-    /// Roles by scope: cluster roles, cluster role bindings, roles, role bindings, Pods.
+    /// Cluster roles.
     pub cluster_roles: Arc<Cache>,
     /// Cluster role bindings.
     pub cluster_bindings: Arc<Cache>,
@@ -231,7 +231,7 @@ impl Authorizer {
         }
     }
 
-    /// Decides.
+    /// Decides whether the user may make the request.
     pub fn authorize(&self, user: &User, wanted: &Attributes) -> Decision {
         let yes = |reason: String| Decision {
             allowed: true,

@@ -140,7 +140,7 @@ impl Query {
                 .collect(),
         )
     }
-    /// The first value of a parameter; none if it is missing or empty.
+    /// The first value of a parameter; `None` if it is missing or empty.
     pub fn get(&self, name: &str) -> Option<&str> {
         self.0
             .iter()

@@ -1,11 +1,11 @@
-//! Answers that are not objects: `Status` with the texts, reasons and codes of the
-//! reference (apimachinery `api/errors/errors.go`, v0.32).
+//! `Status` responses, with the messages, reasons and codes of apimachinery's
+//! `api/errors/errors.go` (v0.32).
 
 use kube_api::resources::Resource;
 use kube_api::validate::FieldError;
 use serde_json::{Value, json};
 
-/// A refusal, as the client will read it.
+/// An API error.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error("{message}")]
 pub struct Failure {
@@ -13,7 +13,7 @@ pub struct Failure {
     pub code: u16,
     /// Machine-readable reason; empty where the reference has none.
     pub reason: &'static str,
-    /// The sentence people read.
+    /// The human-readable message.
     pub message: String,
     /// The `details` field; null if there is none.
     pub details: Value,
@@ -31,7 +31,7 @@ fn details(resource: &Resource, name: &str) -> Value {
 }
 
 impl Failure {
-    /// Any refusal without details.
+    /// An error without details.
     pub fn new(code: u16, reason: &'static str, message: impl Into<String>) -> Failure {
         Failure {
             code,
@@ -60,7 +60,7 @@ impl Failure {
             )
         }
     }
-    /// 409: the object is there already.
+    /// 409: the object already exists.
     pub fn already_exists(resource: &Resource, name: &str) -> Failure {
         Failure {
             code: 409,
@@ -149,7 +149,7 @@ impl Failure {
     pub fn expired(message: impl Into<String>) -> Failure {
         Failure::new(410, "Expired", message)
     }
-    /// 500 with the server's own words.
+    /// 500 for an internal error.
     pub fn internal(message: impl std::fmt::Display) -> Failure {
         Failure {
             details: json!({"causes": [{"message": message.to_string()}]}),
@@ -160,7 +160,7 @@ impl Failure {
             )
         }
     }
-    /// 500 with the words of etcd.
+    /// 500 for an etcd error.
     pub fn storage(message: impl Into<String>) -> Failure {
         Failure::new(500, "", message)
     }

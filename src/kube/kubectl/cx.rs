@@ -1,5 +1,4 @@
-//! What every command has at hand: its flags, the kubeconfig's choice, the
-//! client, the namespace.
+//! The context of a running command: its flags, kubeconfig, client and namespace.
 
 use crate::client::{Access, Client};
 use crate::error::{Outcome, fail};
@@ -31,17 +30,17 @@ impl Cx {
         }
     }
 
-    /// The arguments that are no flags.
+    /// The positional arguments.
     pub fn args(&self) -> &[String] {
         &self.flags.args
     }
 
-    /// Text of a flag.
+    /// A string flag's value.
     pub fn text(&self, name: &str) -> &str {
         self.flags.text(name)
     }
 
-    /// Boolean of a flag.
+    /// A boolean flag's value.
     pub fn bool(&self, name: &str) -> bool {
         self.flags.bool(name)
     }
@@ -105,17 +104,17 @@ impl Cx {
         }
     }
 
-    /// The namespace in force, and whether somebody named it.
+    /// The effective namespace.
     pub fn namespace(&self) -> Outcome<String> {
         Ok(self.chosen()?.namespace.clone())
     }
 
-    /// The namespace of the `--namespace` flag alone.
+    /// Whether `--namespace` was given.
     pub fn namespace_enforced(&self) -> bool {
         !self.flags.global("namespace").is_empty()
     }
 
-    /// The client, made when it is first wanted.
+    /// The client, created on first use.
     pub fn client(&self) -> Outcome<&Client> {
         if let Some(client) = self.client.get() {
             return Ok(client);
@@ -160,7 +159,7 @@ impl Cx {
     }
 }
 
-/// Inside a Pod without a kubeconfig, the service account's files serve.
+/// Falls back to the service account's credentials inside a Pod without a kubeconfig.
 fn in_cluster(chosen: &mut Chosen) {
     if chosen.cluster.contains_key("server") {
         return;
@@ -192,12 +191,12 @@ fn in_cluster(chosen: &mut Chosen) {
     }
 }
 
-/// Writes to standard output at once.
+/// Writes to standard output and flushes.
 pub fn put(text: &str) -> Outcome {
     put_bytes(text.as_bytes())
 }
 
-/// Writes bytes to standard output at once.
+/// Writes bytes to standard output and flushes.
 pub fn put_bytes(bytes: &[u8]) -> Outcome {
     let mut out = std::io::stdout().lock();
     out.write_all(bytes)?;

@@ -26,7 +26,7 @@ pub fn record(cx: &Cx, object: &mut Value) {
 /// commands that send no object of their own.
 ///
 /// # Errors
-/// The server's.
+/// A request fails.
 pub async fn record_there(cx: &Cx, item: &Item) -> Outcome {
     if let Some(cause) = cause(cx) {
         let patch = json!({"metadata": {"annotations": {CHANGE_CAUSE: cause}}});

@@ -6,7 +6,7 @@ pub fn indent(text: &str, blanks: usize) -> String {
     format!("{pad}{}", text.replace('\n', &format!("\n{pad}")))
 }
 
-/// Breaks lines at blanks before they grow longer than `width`.
+/// Breaks lines at spaces before they grow longer than `width`.
 pub fn wrap(text: &str, width: usize) -> String {
     let mut out = String::new();
     let (mut current, mut space, mut word) = (0, String::new(), String::new());

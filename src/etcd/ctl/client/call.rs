@@ -42,7 +42,7 @@ pub enum Retry {
 pub struct CallOptions {
     /// See [`Retry`].
     pub retry: Retry,
-    /// When to give up; `None` waits for ever.
+    /// When to give up; `None` waits forever.
     pub deadline: Option<Instant>,
     /// Logger of warnings about failed attempts.
     pub logger: &'static str,

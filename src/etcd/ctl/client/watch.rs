@@ -29,7 +29,7 @@ pub enum WatchEvent {
     Response {
         /// The handle returned by [`Watcher::add`].
         watch: usize,
-        /// The answer.
+        /// The response.
         response: pb::WatchResponse,
     },
     /// The server cancelled the watch.
@@ -142,8 +142,8 @@ impl<'a> Watcher<'a> {
     async fn open(&mut self) -> Result<(), RpcError> {
         loop {
             let (sender, receiver) = mpsc::unbounded_channel();
-            // The first requests go before the answer's headers, which the server
-            // sends with its first message.
+            // The first requests go before the response's headers, which the server sends with its
+            // first message.
             let mut pending = std::collections::VecDeque::new();
             for (number, watch) in self
                 .watches

@@ -15,7 +15,7 @@ fn with_header_fields(object: Object, header: &pb::ResponseHeader) -> Object {
         .plain_omit("raft_term", header.raft_term)
 }
 
-/// The header of an answer.
+/// The header of a response.
 pub fn header(header: &pb::ResponseHeader) -> String {
     with_header_fields(Object::default(), header).end()
 }
@@ -24,7 +24,7 @@ fn start(value: Option<&pb::ResponseHeader>) -> Object {
     Object::default().option("header", value, header)
 }
 
-/// Lease answers carry the header's fields as their own.
+/// Lease responses carry the header's fields as their own.
 fn flat(value: Option<&pb::ResponseHeader>) -> Object {
     match value {
         Some(header) => with_header_fields(Object::default(), header),
@@ -32,7 +32,7 @@ fn flat(value: Option<&pb::ResponseHeader>) -> Object {
     }
 }
 
-/// An answer that is nothing but a header.
+/// A response that is nothing but a header.
 pub fn only_header(value: Option<&pb::ResponseHeader>) -> String {
     start(value).end()
 }
@@ -166,7 +166,7 @@ fn member(member: &pb::Member) -> String {
         .end()
 }
 
-/// An answer with the members of the cluster.
+/// A response with the members of the cluster.
 pub fn members(
     header: Option<&pb::ResponseHeader>,
     added: Option<&pb::Member>,

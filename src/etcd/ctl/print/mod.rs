@@ -225,7 +225,7 @@ show_lease!(
 
 /// `lease timetolive`, which shows keys only when asked.
 pub struct TimeToLive<'a> {
-    /// The answer.
+    /// The response.
     pub response: &'a pb::LeaseTimeToLiveResponse,
     /// `--keys`.
     pub keys: bool,
@@ -251,7 +251,7 @@ impl Show for TimeToLive<'_> {
 pub struct Sentence {
     /// The message; empty for an empty list.
     pub text: String,
-    /// The answer as JSON.
+    /// The response as JSON.
     pub json: String,
     /// The encoded response; `None` if Google's etcdctl doesn't support the format.
     pub protobuf: Option<Vec<u8>>,

@@ -13,7 +13,7 @@ pub struct EndpointHealth {
     pub endpoint: String,
     /// Whether it answered and has no alarm.
     pub health: bool,
-    /// How long the answer took; empty when nothing was asked.
+    /// How long the response took; empty when nothing was asked.
     pub took: String,
     /// What is wrong; empty when nothing is.
     pub error: String,
@@ -24,7 +24,7 @@ pub struct EndpointHealth {
 pub struct EndpointStatus {
     /// The endpoint as typed or as the member list has it.
     pub endpoint: String,
-    /// The answer.
+    /// The response.
     pub response: pb::StatusResponse,
 }
 
@@ -33,7 +33,7 @@ pub struct EndpointStatus {
 pub struct EndpointHash {
     /// The endpoint as typed or as the member list has it.
     pub endpoint: String,
-    /// The answer.
+    /// The response.
     pub response: pb::HashKvResponse,
 }
 

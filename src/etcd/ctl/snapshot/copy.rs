@@ -256,7 +256,7 @@ mod tests {
 
     use super::*;
 
-    /// A snapshot file of so many bytes, with its hash at the end.
+    /// A snapshot file of `length` bytes, with its hash at the end.
     fn snapshot(dir: &Path, length: usize) -> (PathBuf, Vec<u8>) {
         let content: Vec<u8> = (0..length).map(|at| (at * 7 + at / 251) as u8).collect();
         let path = dir.join("snapshot.db");

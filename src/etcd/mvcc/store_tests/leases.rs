@@ -41,7 +41,7 @@ fn only_the_leader_knows_the_time() {
     store.lease_promote(5_000, 1_000);
     let ttl = store.lease_time_to_live(1, true, 6_500).unwrap();
     assert_eq!((ttl.ttl, ttl.granted_ttl), (9, 10));
-    // Time passes within a millisecond, too: a second is over as soon as it has begun.
+    // The remaining TTL is rounded down, even within the first millisecond.
     let at_once = store.lease_time_to_live(1, false, 6_000).unwrap();
     assert_eq!(at_once.ttl, 9);
     assert!(store.lease_expired(15_999, 10).is_empty());
@@ -53,7 +53,7 @@ fn only_the_leader_knows_the_time() {
     assert!(store.lease_expired(16_000, 10).is_empty());
     assert_eq!(store.lease_expired(25_000, 10), [1]);
     assert_eq!(store.lease_renew(1, 25_000).unwrap(), Renewed::Expiring);
-    // Named again after three seconds.
+    // Reported again after three seconds.
     assert!(store.lease_expired(27_999, 10).is_empty());
     assert_eq!(store.lease_expired(28_000, 10), [1]);
     store.lease_demote();

@@ -45,7 +45,7 @@ struct Bell(std::sync::mpsc::SyncSender<()>);
 
 impl crate::Wake for Bell {
     fn wake(&self) {
-        // A full channel rings already.
+        // If the channel is full, a wake-up is already pending.
         let _ = self.0.try_send(());
     }
 }
@@ -101,7 +101,7 @@ fn every_watch_sees_every_event_once() {
     });
 }
 
-/// The server feeds what lags at its pace, and whoever takes feeds his own.
+/// The background sync and the stream's consumer can both catch a watch up.
 #[test]
 fn a_watch_that_two_feed_at_once_is_fed_once() {
     let bench = Bench::new();

@@ -406,7 +406,7 @@ async fn a_full_quota_raises_the_alarm_until_it_is_disarmed() {
         .await
         .unwrap();
     let revision = server.store().revision();
-    // As operators do it: the answer to this one does not wait for the disk.
+    // As operators do it: the response to this one does not wait for the disk.
     let compact = pb::CompactionRequest {
         revision,
         physical: false,
@@ -424,7 +424,7 @@ async fn a_full_quota_raises_the_alarm_until_it_is_disarmed() {
     server.stop().await;
 }
 
-/// The moments at which a member may die while it takes a snapshot over.
+/// The points at which a member may crash while installing a snapshot.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_snapshot_that_was_half_taken_over_is_taken_over_at_the_next_start() {
     let home = tempfile::tempdir().unwrap();
@@ -474,7 +474,7 @@ async fn a_snapshot_that_was_half_taken_over_is_taken_over_at_the_next_start() {
     assert!(error.to_string().contains(expected), "{error}");
 }
 
-/// A member that died before it wrote its first entry is born again.
+/// A member that crashed before writing its first entry bootstraps again.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_log_without_entries_is_no_member_yet() {
     let home = tempfile::tempdir().unwrap();

@@ -16,7 +16,7 @@ use crate::{
 
 const CLUSTER: u64 = 0xc1;
 
-/// Keeps what it is given.
+/// Records the messages that it receives.
 #[derive(Default)]
 struct Inbox {
     messages: Mutex<Vec<Message>>,

@@ -11,8 +11,8 @@ pub struct ListRule {
     pub retain_keys: bool,
 }
 
-/// The merge rule of a list field; none if the list is replaced as a whole.
-/// Source: `patchMergeKey`, `patchStrategy` and `listMapKey` tags of Kubernetes 1.32.
+/// The merge rule of a list field; `None` if the list is replaced as a whole. Source:
+/// `patchMergeKey`, `patchStrategy` and `listMapKey` tags of Kubernetes 1.32.
 pub fn list_rule(definition: &str, field: &str) -> Option<ListRule> {
     let short = definition.rsplit('.').next().unwrap_or(definition);
     let rule = |merge_key, apply_keys| {

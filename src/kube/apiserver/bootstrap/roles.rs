@@ -54,7 +54,7 @@ fn binding(name: &str, role: &str, kind: &str, subject: &str) -> (&'static str, 
     )
 }
 
-/// What everybody may see of a cluster, also those who say no name.
+/// The role for public information, which even anonymous users may read.
 fn public_info() -> (&'static str, Value) {
     let name = "system:public-info-viewer";
     let (resource, mut object) = binding(name, name, "Group", "system:authenticated");
@@ -96,8 +96,8 @@ fn manager_rules() -> Vec<Value> {
     ]
 }
 
-/// What the controllers together need; the reference gives each controller a role
-/// and lets it run under its own account.
+/// The combined permissions of all controllers. Kubernetes gives each controller its own role and
+/// service account.
 fn controllers_rules() -> Vec<Value> {
     vec![
         rule(
@@ -115,7 +115,7 @@ fn controllers_rules() -> Vec<Value> {
             ],
         ),
         json!({"nonResourceURLs": ["*"], "verbs": ["get"]}),
-        // Roles are put together and certificates signed for everybody.
+        // Needed to aggregate roles and sign certificates.
         rule(
             &["rbac.authorization.k8s.io"],
             &["clusterroles"],

@@ -1,4 +1,4 @@
-//! Admission: what is filled in or refused between decoding and storing.
+//! Admission: mutates and validates objects between decoding and storage.
 //!
 //! NamespaceLifecycle, ServiceAccount, Priority, DefaultTolerationSeconds,
 //! TaintNodesByCondition, NodeRestriction (its labels), LimitRanger (in [`limits`]),
@@ -18,7 +18,7 @@ fn resource_of(group: &str, plural: &str) -> &'static Resource {
     resources::by_group_resource(group, plural).unwrap_or(&resources::RESOURCES[0])
 }
 
-/// Objects can only be made in a namespace that exists and is not ending.
+/// Objects can only be created in a namespace that exists and isn't terminating.
 pub async fn namespace_open(
     context: &Context,
     resource: &Resource,
@@ -48,8 +48,7 @@ pub async fn namespace_open(
     }
 }
 
-/// What admission does to a new object. The guard, if any, is held until the object
-/// is written.
+/// Runs admission on a new object. The guard, if any, is held until the object is written.
 pub async fn on_create<'a>(
     context: &'a Context,
     resource: &'static Resource,
@@ -83,7 +82,7 @@ pub async fn on_create<'a>(
     Ok(None)
 }
 
-/// What admission does to a changed object.
+/// Runs admission on an update.
 pub async fn on_update<'a>(
     context: &'a Context,
     resource: &'static Resource,
@@ -102,7 +101,7 @@ pub async fn on_update<'a>(
     Ok(None)
 }
 
-/// Storage in use outlives its deletion: a controller takes the finalizer away.
+/// Adds the finalizer that protects storage in use. A controller removes it later.
 fn protect(object: &mut Value, finalizer: &str) {
     let mut finalizers = list(object, "metadata.finalizers").to_vec();
     if !finalizers.iter().any(|f| f == finalizer) {
@@ -111,14 +110,14 @@ fn protect(object: &mut Value, finalizer: &str) {
     }
 }
 
-/// Nobody becomes an administrator by a certificate of the API server's own signer.
+/// Rejects requests to the API client signer for the `system:masters` group.
 fn no_masters(resource: &Resource, object: &Value) -> Result<(), Failure> {
     use base64::Engine as _;
     if text(object, "spec.signerName") != kube_api::signing::API_CLIENT {
         return Ok(());
     }
     let pem = base64::engine::general_purpose::STANDARD.decode(text(object, "spec.request"));
-    // What is no request is refused by validation, which comes later.
+    // A malformed request is rejected later, by validation.
     let request = pem
         .ok()
         .and_then(|pem| kube_api::signing::Request::parse(&pem).ok());
@@ -134,7 +133,7 @@ fn no_masters(resource: &Resource, object: &Value) -> Result<(), Failure> {
     }
 }
 
-/// A new Node is not scheduled to before it has said that it is ready.
+/// Taints a new Node as not ready.
 fn node(object: &mut Value) {
     let key = "node.kubernetes.io/not-ready";
     let tainted = list(object, "spec.taints")
@@ -190,7 +189,7 @@ async fn pod(context: &Context, resource: &Resource, object: &mut Value) -> Resu
     Ok(())
 }
 
-/// Pods leave a node that is gone after five minutes.
+/// Adds the default five-minute tolerations for not-ready and unreachable nodes.
 fn tolerations(object: &mut Value) {
     let mut tolerations = list(object, "spec.tolerations").to_vec();
     for key in [
@@ -209,7 +208,7 @@ fn tolerations(object: &mut Value) {
     set(object, "spec.tolerations", json!(tolerations));
 }
 
-/// A Pod must not wait for a runtime that nobody described.
+/// Rejects a Pod whose RuntimeClass doesn't exist.
 async fn runtime_class(
     context: &Context,
     resource: &Resource,
@@ -311,7 +310,7 @@ async fn service_account(
     let namespace = context.info.namespace.clone();
     let accounts = resource_of("", "serviceaccounts");
     let mut found = context.app.lookup(accounts, &namespace, &name).await?;
-    // The account of a namespace that is a moment old may still be on its way.
+    // A new namespace's service account may not have been created yet.
     for _ in 0..20 {
         if found.is_some() {
             break;

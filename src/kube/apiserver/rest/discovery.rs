@@ -1,4 +1,4 @@
-//! What is served: `/api`, `/apis`, resource lists, and the aggregated form.
+//! API discovery: `/api`, `/apis`, resource lists, and the aggregated form.
 
 use http::HeaderMap;
 use kube_api::resources::{self, RESOURCES, Resource};
@@ -133,7 +133,7 @@ fn group_entry(group: &str, versions: &[&str]) -> Value {
     json!({"name": group, "versions": list, "preferredVersion": list[0]})
 }
 
-/// Answers a discovery path; none if the path is no discovery.
+/// Handles a discovery path; `None` for any other path.
 pub fn discover(context: &Context, headers: &HeaderMap, path: &str) -> Option<Answer> {
     let parts: Vec<&str> = path.trim_matches('/').split('/').collect();
     let aggregate = |version: &str, items: Vec<Value>| {

@@ -1,4 +1,4 @@
-//! LimitRanges: what they fill into new Pods, and what they let through.
+//! The LimitRanger admission plugin: applies defaults and enforces limits.
 //!
 //! Source: `plugin/pkg/admission/limitranger` (1.37).
 
@@ -72,7 +72,7 @@ fn containers(pod: &Value) -> impl Iterator<Item = &Value> {
     list(pod, "spec.containers").iter().chain(inits)
 }
 
-/// Gives containers what one range has as defaults, and says so in an annotation.
+/// Applies a LimitRange's defaults to the containers, and records them in an annotation.
 fn fill(pod: &mut Value, limits: &[Value]) {
     let defaults = |field: &str| -> BTreeMap<String, Value> {
         limits
@@ -132,8 +132,8 @@ fn add(to: &mut Amounts, more: &Amounts) {
     }
 }
 
-/// What a Pod needs as a whole: containers run together, init containers one after the
-/// other, those that stay (sidecars) beside all that follow. The Pod's own amounts win.
+/// A Pod's effective resources. Containers run together, init containers in sequence, and sidecars
+/// alongside everything after them. Pod-level resources take precedence.
 fn total(pod: &Value, kind: &str) -> Amounts {
     let of = |container: &Value| amounts(at(container, "resources"), kind);
     let mut all = Amounts::new();

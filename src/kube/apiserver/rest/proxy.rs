@@ -1,5 +1,5 @@
-//! What the kubelet answers: logs, exec, attach, port-forward. Requests are passed
-//! on to its HTTPS port; upgraded connections are joined byte by byte.
+//! Proxies logs, exec, attach and port-forward to the kubelet's HTTPS port. Upgraded connections
+//! are copied byte for byte.
 
 use bytes::Bytes;
 use http::{Request, Response, StatusCode, Uri};
@@ -90,7 +90,7 @@ pub async fn to_kubelet(
     };
     if node_name.is_empty() {
         if subresource == "log" {
-            // Nothing runs yet, so nothing was said.
+            // The Pod isn't running yet, so the log is empty.
             return Ok(super::text(200, ""));
         }
         return Err(Failure::bad_request(format!(

@@ -1,4 +1,4 @@
-//! Admission PersistentVolumeClaimResize: which claims may ask for more.
+//! The PersistentVolumeClaimResize admission plugin.
 
 use kube_api::object::{annotation, flag, name, text};
 use kube_api::quantity::Quantity;
@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::Context;
 use crate::status::Failure;
 
-/// Refuses that a claim grows whose StorageClass does not allow it. Anything else passes.
+/// Rejects expanding a claim unless its StorageClass allows it.
 pub async fn check(
     context: &Context,
     resource: &Resource,

@@ -83,7 +83,7 @@ pub async fn objects(cx: &Cx, types: &str, start: &str) -> Vec<String> {
     names
 }
 
-/// Names of a Pod's containers; none if there is no such Pod.
+/// Names of a Pod's containers; `None` if there is no such Pod.
 pub async fn containers(cx: &Cx, pod: Option<&String>, start: &str) -> Vec<String> {
     let names: Outcome<Vec<String>> = async {
         let Some(pod) = pod else {

@@ -35,10 +35,10 @@ pub fn container_names(pod: &Value) -> String {
     all.join(", ")
 }
 
-/// The Pods that a selector lets through, by name.
+/// The Pods that match a selector, sorted by name.
 ///
 /// # Errors
-/// The server's.
+/// A request fails.
 pub async fn by_selector(cx: &Cx, selector: &str, namespace: &str) -> Outcome<Vec<Value>> {
     let path = Target::new(format!("/api/v1/namespaces/{namespace}/pods"))
         .with("labelSelector", selector)
@@ -47,8 +47,8 @@ pub async fn by_selector(cx: &Cx, selector: &str, namespace: &str) -> Outcome<Ve
     Ok(list(&answer, "items").to_vec())
 }
 
-/// The Pod (or, with `every`, all Pods) that a word means. Of several the best:
-/// running and ready before others, the youngest last.
+/// Resolves an argument to its best Pod, or all its Pods with `every`. Running and ready Pods are
+/// preferred, then older ones.
 ///
 /// # Errors
 /// The word names nothing, or something that has no Pods.

@@ -1,4 +1,4 @@
-//! What happened to an object.
+//! The events section of a description.
 
 use super::Page;
 use super::page::since;
@@ -15,7 +15,7 @@ const MIRROR: &str = "kubernetes.io/config.mirror";
 /// The events of an object.
 ///
 /// # Errors
-/// The server's.
+/// A request fails.
 pub(super) async fn of(cx: &Cx, item: &Item) -> Outcome<Vec<Value>> {
     let (kind, own) = (item.res.kind, uid(&item.object));
     match (item.res.group, kind) {
@@ -99,7 +99,7 @@ pub fn interval(event: &Value) -> String {
     }
 }
 
-/// Kinds whose description says nothing of events.
+/// Whether a kind's description includes events.
 pub(super) fn shown_for(group: &str, kind: &str) -> bool {
     !matches!(
         (group, kind),

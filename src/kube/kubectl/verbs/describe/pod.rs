@@ -67,7 +67,7 @@ pub(super) fn pod(page: &mut Page, pod: &Value) {
     scheduling_group(page, "", spec);
 }
 
-/// What the Pod itself waits for before it counts as ready.
+/// The Pod's readiness gates.
 fn gates(page: &mut Page, pod: &Value) {
     let gates = list(pod, "spec.readinessGates");
     if !gates.is_empty() {

@@ -113,7 +113,7 @@ pub(super) async fn claim(cx: &Cx, page: &mut Page, object: &Value) -> Outcome {
     Ok(())
 }
 
-/// The claim of a volume that lives as long as its Pod.
+/// The claim template of an ephemeral volume.
 pub(super) fn claim_template(page: &mut Page, template: &Value) {
     page.field("    StorageClass", class_of(template));
     page.field("    Volume", text(template, "spec.volumeName"));
@@ -126,7 +126,7 @@ pub(super) fn claim_template(page: &mut Page, template: &Value) {
     size(page, "    ", template);
 }
 
-/// Google's indents these values, too, but for continued ones.
+/// Google's kubectl indents these values, too, but for continued ones.
 fn further_in(mut rows: Vec<String>) -> Vec<String> {
     if rows.is_empty() {
         rows.push("<none>".to_owned());
@@ -137,7 +137,7 @@ fn further_in(mut rows: Vec<String>) -> Vec<String> {
     rows
 }
 
-/// What a claim got, and what it is to be filled with.
+/// A claim's capacity and data source.
 fn size(page: &mut Page, space: &str, claim: &Value) {
     let (spec, got) = (&claim["spec"], &claim["status"]);
     let (mut capacity, mut modes) = (String::new(), String::new());

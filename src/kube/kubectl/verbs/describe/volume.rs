@@ -1,4 +1,4 @@
-//! Volumes of Pods and where PersistentVolumes come from.
+//! Pod volumes and PersistentVolume sources.
 
 use super::page::{Page, amount, count, or, pairs, shorten};
 use super::storage;
@@ -62,7 +62,7 @@ fn source(page: &mut Page, holder: &Value, own: &[Source], reference: &str) {
             (value, _) => or(value, missing),
         };
         if *title == "ISCSIInterface" {
-            // Google's forgot the colon.
+            // Google's kubectl forgot the colon.
             page.line(format_args!("    {title}\t{shown}"));
         } else {
             page.field(&format!("    {title}"), shown);

@@ -1,5 +1,4 @@
-//! What keeps Pods running: Deployments, ReplicaSets, StatefulSets, DaemonSets and
-//! ReplicationControllers.
+//! Workloads: Deployments, ReplicaSets, StatefulSets, DaemonSets and ReplicationControllers.
 
 use super::page::{Page, all_pairs, count, or, or_none, pairs};
 use super::{controlled, pod, storage};
@@ -41,7 +40,7 @@ pub(super) async fn deployment(cx: &Cx, page: &mut Page, object: &Value) -> Outc
     conditions(page, status);
     let path = format!("/apis/apps/v1/namespaces/{}/replicasets", namespace(object));
     let selector = selector_text(&spec["selector"]);
-    // As Google's: nothing is said of ReplicaSets that one may not see.
+    // Like Google's kubectl, omit the ReplicaSets if they can't be listed.
     let mut sets = controlled(cx, object, &path, &selector)
         .await
         .unwrap_or_default();
@@ -182,7 +181,7 @@ fn replicas(page: &mut Page, object: &Value) {
     );
 }
 
-/// How the Pods fare that the object controls.
+/// Summarises the status of the Pods that the object controls.
 async fn pods(cx: &Cx, object: &Value, selector: &str) -> Outcome<String> {
     let path = format!("/api/v1/namespaces/{}/pods", namespace(object));
     let pods = controlled(cx, object, &path, selector).await?;
