@@ -85,8 +85,8 @@ enum Kind {
 fn kind_of(owner: Option<&Struct>, field: &str, value: &Value) -> Kind {
     let known = owner.and_then(|owner| owner.fields.get(field));
     match (known, value) {
-        (Some(Type::Struct(name)), Value::Object(_)) if !atomic(name) => {
-            Kind::Fields(schema::by_name(name), None)
+        (Some(Type::Struct(nested)), Value::Object(_)) if !atomic(&nested.name) => {
+            Kind::Fields(Some(nested.clone()), None)
         }
         (Some(Type::Map(inner)), Value::Object(_)) if !atomic_map(field) => {
             Kind::Fields(None, Some((**inner).clone()))
@@ -94,7 +94,7 @@ fn kind_of(owner: Option<&Struct>, field: &str, value: &Value) -> Kind {
         (Some(Type::List(inner)), Value::Array(_)) => {
             let rule = owner.and_then(|owner| schema::list_rule(&owner.name, field));
             let shape = match &**inner {
-                Type::Struct(name) => schema::by_name(name),
+                Type::Struct(nested) => Some(nested.clone()),
                 _ => None,
             };
             rule.map_or(Kind::Leaf, |rule| Kind::Items(rule, shape))
@@ -174,8 +174,8 @@ fn changed(
             continue;
         }
         let kind = match inner {
-            Some(Type::Struct(name)) if value.is_object() => {
-                Kind::Fields(schema::by_name(name), None)
+            Some(Type::Struct(nested)) if value.is_object() => {
+                Kind::Fields(Some(nested.clone()), None)
             }
             Some(_) => Kind::Leaf,
             None => kind_of(shape, field, value),
@@ -330,7 +330,7 @@ pub fn track(
     time: &str,
 ) {
     let applied = object::remove(new, MARK);
-    let root = schema::root(resource);
+    let root = resource.shape();
     let changes = changed(old, new, root.as_deref(), None, &[]);
     let mine = |entry: &Value| {
         object::text(entry, "manager") == manager
@@ -389,7 +389,7 @@ pub fn track(
 
 /// Marks `new` as the result of applying `patch` to nothing.
 pub fn mark_applied(resource: &Resource, patch: &Value, new: &mut Value) {
-    let root = schema::root(resource);
+    let root = resource.shape();
     let tree = changed(&Value::Null, patch, root.as_deref(), None, &[]);
     new[MARK] = Value::Object(tree);
 }
@@ -446,7 +446,7 @@ pub fn apply(
     manager: &str,
     force: bool,
 ) -> Result<Value, Vec<Conflict>> {
-    let root = schema::root(resource);
+    let root = resource.shape();
     let shape = root.as_deref();
     let differing = changed(old, patch, shape, None, &[]);
     let wanted = changed(&Value::Null, patch, shape, None, &[]);
@@ -557,8 +557,8 @@ fn merge(
             continue;
         }
         let kind = match inner {
-            Some(Type::Struct(name)) if value.is_object() => {
-                Kind::Fields(schema::by_name(name), None)
+            Some(Type::Struct(nested)) if value.is_object() => {
+                Kind::Fields(Some(nested.clone()), None)
             }
             Some(_) => Kind::Leaf,
             None => kind_of(shape, field, value),

@@ -5,97 +5,85 @@
 
 use serde_json::{Value, json};
 
-use crate::object::{at, int, list, set, text};
-use crate::resources::Resource;
+use crate::object::{at, list, set, text};
 
 mod kinds;
+mod pod;
 
-/// Fills in the defaults of a decoded object of the resource's kind.
-pub fn apply(resource: &Resource, object: &mut Value) {
-    match (resource.group, resource.plural) {
-        ("", "pods") => {
-            set_default(object, "spec", json!({}));
-            if let Some(spec) = object.get_mut("spec") {
-                pod_spec(spec);
-                host_ports(spec);
-                requests(spec);
-                if int(spec, "terminationGracePeriodSeconds").is_some_and(|seconds| seconds < 0) {
-                    set(spec, "terminationGracePeriodSeconds", json!(1));
-                }
-                set_default(spec, "enableServiceLinks", json!(true));
-            }
+pub(crate) use kinds::{driver, flow_schema, ingress_class, level, webhooks};
+use pod::template;
+pub(crate) use pod::{pod, pod_template};
+
+pub(crate) fn node(object: &mut Value) {
+    set_default(object, "status", json!({}));
+}
+
+pub(crate) fn limit_range(object: &mut Value) {
+    items(object, "spec.limits").for_each(limits);
+}
+
+pub(crate) fn claim(object: &mut Value) {
+    set_default(object, "spec.volumeMode", json!("Filesystem"));
+    set_default(object, "status.phase", json!("Pending"));
+    kinds::data_source(object);
+}
+
+pub(crate) fn persistent_volume(object: &mut Value) {
+    const POLICY: &str = "spec.persistentVolumeReclaimPolicy";
+    if text(object, POLICY).is_empty() {
+        set(object, POLICY, json!("Retain"));
+    }
+    if at(object, "spec.hostPath").is_object() {
+        set_default(object, "spec.hostPath.type", json!(""));
+    }
+    set_default(object, "spec.volumeMode", json!("Filesystem"));
+    set_default(object, "status.phase", json!("Pending"));
+}
+
+pub(crate) fn replica_set(object: &mut Value) {
+    set_default(object, "spec.replicas", json!(1));
+    template(object, "spec.template");
+    set_default(object, "status.replicas", json!(0));
+}
+
+pub(crate) fn replication_controller(object: &mut Value) {
+    set_default(object, "spec.replicas", json!(1));
+    if !at(object, "spec.template").is_null() {
+        template(object, "spec.template");
+    }
+    let labels = at(object, "spec.template.metadata.labels").clone();
+    if labels.is_object() {
+        set_default(object, "spec.selector", labels.clone());
+        set_default(object, "metadata.labels", labels);
+    }
+    set_default(object, "status.replicas", json!(0));
+}
+
+pub(crate) fn storage_class(object: &mut Value) {
+    set_default(object, "reclaimPolicy", json!("Delete"));
+    set_default(object, "volumeBindingMode", json!("Immediate"));
+}
+
+pub(crate) fn priority_class(object: &mut Value) {
+    set_default(object, "preemptionPolicy", json!("PreemptLowerPriority"));
+}
+
+pub(crate) fn ingress(object: &mut Value) {
+    set_default(object, "status.loadBalancer", json!({}));
+}
+
+pub(crate) fn endpoints(object: &mut Value) {
+    for subset in items(object, "subsets") {
+        for port in items(subset, "ports") {
+            set_default(port, "protocol", json!("TCP"));
         }
-        ("", "podtemplates") => template(object, "template"),
-        ("", "namespaces") => namespace(object),
-        ("", "services") => service(object),
-        ("", "secrets") => secret(object),
-        ("", "nodes") => set_default(object, "status", json!({})),
-        ("", "limitranges") => {
-            items(object, "spec.limits").for_each(limits);
-        }
-        ("", "persistentvolumeclaims") => {
-            set_default(object, "spec.volumeMode", json!("Filesystem"));
-            set_default(object, "status.phase", json!("Pending"));
-            kinds::data_source(object);
-        }
-        ("", "persistentvolumes") => {
-            const POLICY: &str = "spec.persistentVolumeReclaimPolicy";
-            if text(object, POLICY).is_empty() {
-                set(object, POLICY, json!("Retain"));
-            }
-            if at(object, "spec.hostPath").is_object() {
-                set_default(object, "spec.hostPath.type", json!(""));
-            }
-            set_default(object, "spec.volumeMode", json!("Filesystem"));
-            set_default(object, "status.phase", json!("Pending"));
-        }
-        ("autoscaling", "horizontalpodautoscalers") => crate::autoscaling::defaults(object),
-        ("apps", "deployments") => deployment(object),
-        ("apps", "replicasets") => {
-            set_default(object, "spec.replicas", json!(1));
-            template(object, "spec.template");
-            set_default(object, "status.replicas", json!(0));
-        }
-        ("", "replicationcontrollers") => {
-            set_default(object, "spec.replicas", json!(1));
-            if !at(object, "spec.template").is_null() {
-                template(object, "spec.template");
-            }
-            let labels = at(object, "spec.template.metadata.labels").clone();
-            if labels.is_object() {
-                set_default(object, "spec.selector", labels.clone());
-                set_default(object, "metadata.labels", labels);
-            }
-            set_default(object, "status.replicas", json!(0));
-        }
-        ("apps", "daemonsets") => daemon_set(object),
-        ("apps", "statefulsets") => stateful_set(object),
-        ("batch", "jobs") => job(object, "spec"),
-        ("batch", "cronjobs") => cron_job(object),
-        ("rbac.authorization.k8s.io", "rolebindings" | "clusterrolebindings") => binding(object),
-        ("storage.k8s.io", "storageclasses") => {
-            set_default(object, "reclaimPolicy", json!("Delete"));
-            set_default(object, "volumeBindingMode", json!("Immediate"));
-        }
-        ("scheduling.k8s.io", "priorityclasses") => {
-            set_default(object, "preemptionPolicy", json!("PreemptLowerPriority"));
-        }
-        ("networking.k8s.io", "networkpolicies") => network_policy(object),
-        ("networking.k8s.io", "ingresses") => set_default(object, "status.loadBalancer", json!({})),
-        ("", "endpoints") => {
-            for subset in items(object, "subsets") {
-                for port in items(subset, "ports") {
-                    set_default(port, "protocol", json!("TCP"));
-                }
-            }
-        }
-        ("discovery.k8s.io", "endpointslices") => {
-            for port in items(object, "ports") {
-                set_default(port, "name", json!(""));
-                set_default(port, "protocol", json!("TCP"));
-            }
-        }
-        _ => kinds::apply(resource, object),
+    }
+}
+
+pub(crate) fn endpoint_slice(object: &mut Value) {
+    for port in items(object, "ports") {
+        set_default(port, "name", json!(""));
+        set_default(port, "protocol", json!("TCP"));
     }
 }
 
@@ -122,7 +110,7 @@ fn field<'a>(object: &'a mut Value, path: &str) -> Option<&'a mut Value> {
         .try_fold(object, |value, step| value.get_mut(step))
 }
 
-fn namespace(object: &mut Value) {
+pub(crate) fn namespace(object: &mut Value) {
     set_default(object, "spec.finalizers", json!(["kubernetes"]));
     set_default(object, "status.phase", json!("Active"));
     let name = crate::object::name(object).to_string();
@@ -134,7 +122,7 @@ fn namespace(object: &mut Value) {
     }
 }
 
-fn secret(object: &mut Value) {
+pub(crate) fn secret(object: &mut Value) {
     set_default(object, "type", json!("Opaque"));
     // What was written as text is kept as bytes.
     if let Some(Value::Object(plain)) = crate::object::remove(object, "stringData") {
@@ -156,7 +144,7 @@ pub fn is_reachable(service: &Value) -> bool {
     }
 }
 
-fn service(object: &mut Value) {
+pub(crate) fn service(object: &mut Value) {
     set_default(object, "spec.sessionAffinity", json!("None"));
     set_default(object, "spec.type", json!("ClusterIP"));
     if text(object, "spec.sessionAffinity") == "None" {
@@ -194,7 +182,7 @@ fn service(object: &mut Value) {
     set_default(object, "status.loadBalancer", json!({}));
 }
 
-fn deployment(object: &mut Value) {
+pub(crate) fn deployment(object: &mut Value) {
     set_default(object, "spec.replicas", json!(1));
     set_default(object, "spec.revisionHistoryLimit", json!(10));
     set_default(object, "spec.progressDeadlineSeconds", json!(600));
@@ -211,7 +199,7 @@ fn deployment(object: &mut Value) {
     set_default(object, "status", json!({}));
 }
 
-fn daemon_set(object: &mut Value) {
+pub(crate) fn daemon_set(object: &mut Value) {
     set_default(object, "spec.revisionHistoryLimit", json!(10));
     set_default(object, "spec.updateStrategy.type", json!("RollingUpdate"));
     if text(object, "spec.updateStrategy.type") == "RollingUpdate" {
@@ -237,7 +225,7 @@ fn daemon_set(object: &mut Value) {
     }
 }
 
-fn stateful_set(object: &mut Value) {
+pub(crate) fn stateful_set(object: &mut Value) {
     set_default(object, "spec.replicas", json!(1));
     set_default(object, "spec.revisionHistoryLimit", json!(10));
     set_default(object, "spec.podManagementPolicy", json!("OrderedReady"));
@@ -265,9 +253,9 @@ fn stateful_set(object: &mut Value) {
     set_default(object, "status.availableReplicas", json!(0));
 }
 
-fn job(object: &mut Value, path: &str) {
-    set_default(object, path, json!({}));
-    let Some(spec) = field(object, path) else {
+pub(crate) fn job(object: &mut Value) {
+    set_default(object, "spec", json!({}));
+    let Some(spec) = field(object, "spec") else {
         return;
     };
     if at(spec, "completions").is_null() && at(spec, "parallelism").is_null() {
@@ -329,7 +317,7 @@ pub fn job_selector(job: &mut Value) {
     set_default(job, "metadata.labels", labels);
 }
 
-fn cron_job(object: &mut Value) {
+pub(crate) fn cron_job(object: &mut Value) {
     set_default(object, "spec.concurrencyPolicy", json!("Allow"));
     set_default(object, "spec.suspend", json!(false));
     set_default(object, "spec.successfulJobsHistoryLimit", json!(3));
@@ -338,7 +326,7 @@ fn cron_job(object: &mut Value) {
     set_default(object, "status", json!({}));
 }
 
-fn binding(object: &mut Value) {
+pub(crate) fn binding(object: &mut Value) {
     if text(object, "roleRef.apiGroup").is_empty() {
         set(
             object,
@@ -353,7 +341,7 @@ fn binding(object: &mut Value) {
     }
 }
 
-fn network_policy(object: &mut Value) {
+pub(crate) fn network_policy(object: &mut Value) {
     if list(object, "spec.policyTypes").is_empty() {
         let mut types = vec![json!("Ingress")];
         if !list(object, "spec.egress").is_empty() {
@@ -367,123 +355,6 @@ fn network_policy(object: &mut Value) {
                 set_default(port, "protocol", json!("TCP"));
             }
         }
-    }
-}
-
-fn template(object: &mut Value, path: &str) {
-    set_default(object, &format!("{path}.spec"), json!({}));
-    if let Some(template) = field(object, path) {
-        set_default(template, "metadata", json!({}));
-        if let Some(spec) = template.get_mut("spec") {
-            pod_spec(spec);
-        }
-    }
-}
-
-/// Defaults of a Pod's spec, in Pods and in templates.
-fn pod_spec(spec: &mut Value) {
-    if !spec.is_object() {
-        return;
-    }
-    set_default(spec, "dnsPolicy", json!("ClusterFirst"));
-    set_default(spec, "restartPolicy", json!("Always"));
-    set_default(spec, "terminationGracePeriodSeconds", json!(30));
-    set_default(spec, "securityContext", json!({}));
-    set_default(spec, "schedulerName", json!("default-scheduler"));
-    if !text(spec, "serviceAccountName").is_empty() {
-        let account = at(spec, "serviceAccountName").clone();
-        set_default(spec, "serviceAccount", account);
-    } else if !text(spec, "serviceAccount").is_empty() {
-        let account = at(spec, "serviceAccount").clone();
-        set(spec, "serviceAccountName", account);
-    }
-    for group in ["containers", "initContainers", "ephemeralContainers"] {
-        for container in items(spec, group) {
-            container_defaults(container);
-        }
-    }
-    for volume in items(spec, "volumes") {
-        volume_defaults(volume);
-    }
-}
-
-/// A Pod (not a template) in the network of its node has its ports there.
-fn host_ports(spec: &mut Value) {
-    if !crate::object::flag(spec, "hostNetwork") {
-        return;
-    }
-    for group in ["containers", "initContainers"] {
-        for port in items(spec, group).flat_map(|container| items(container, "ports")) {
-            if int(port, "hostPort").unwrap_or(0) == 0 {
-                let number = at(port, "containerPort").clone();
-                set(port, "hostPort", number);
-            }
-        }
-    }
-}
-
-/// A Pod (not a template) requests what it limits and names no request for.
-fn requests(spec: &mut Value) {
-    for group in ["containers", "initContainers"] {
-        for container in items(spec, group) {
-            let Some(limits) = at(container, "resources.limits").as_object().cloned() else {
-                continue;
-            };
-            set_default(container, "resources.requests", json!({}));
-            for (name, limit) in limits {
-                if at(container, "resources.requests").get(&name).is_none() {
-                    container["resources"]["requests"][name] = limit;
-                }
-            }
-        }
-    }
-}
-
-fn container_defaults(container: &mut Value) {
-    set_default(
-        container,
-        "terminationMessagePath",
-        json!("/dev/termination-log"),
-    );
-    set_default(container, "terminationMessagePolicy", json!("File"));
-    set_default(container, "resources", json!({}));
-    let image = text(container, "image");
-    let tag = image.rsplit('/').next().unwrap_or("");
-    let latest = !image.contains('@') && tag.split_once(':').is_none_or(|(_, tag)| tag == "latest");
-    let policy = if latest { "Always" } else { "IfNotPresent" };
-    set_default(container, "imagePullPolicy", json!(policy));
-    for port in items(container, "ports") {
-        set_default(port, "protocol", json!("TCP"));
-    }
-    for variable in items(container, "env") {
-        if at(variable, "valueFrom.fieldRef").is_object() {
-            set_default(variable, "valueFrom.fieldRef.apiVersion", json!("v1"));
-        }
-    }
-    for name in ["livenessProbe", "readinessProbe", "startupProbe"] {
-        let Some(probe) = container.get_mut(name).filter(|p| p.is_object()) else {
-            continue;
-        };
-        set_default(probe, "timeoutSeconds", json!(1));
-        set_default(probe, "periodSeconds", json!(10));
-        set_default(probe, "successThreshold", json!(1));
-        set_default(probe, "failureThreshold", json!(3));
-        http_get(probe);
-        if at(probe, "grpc").is_object() {
-            set_default(probe, "grpc.service", json!(""));
-        }
-    }
-    for hook in ["lifecycle.postStart", "lifecycle.preStop"] {
-        if let Some(hook) = field(container, hook) {
-            http_get(hook);
-        }
-    }
-}
-
-fn http_get(handler: &mut Value) {
-    if at(handler, "httpGet").is_object() {
-        set_default(handler, "httpGet.path", json!("/"));
-        set_default(handler, "httpGet.scheme", json!("HTTP"));
     }
 }
 
@@ -507,38 +378,6 @@ fn limits(limit: &mut Value) {
     }
 }
 
-fn volume_defaults(volume: &mut Value) {
-    if volume
-        .as_object()
-        .is_some_and(|map| map.keys().all(|key| key == "name"))
-    {
-        set(volume, "emptyDir", json!({}));
-    }
-    for kind in ["secret", "configMap", "projected", "downwardAPI"] {
-        if at(volume, kind).is_object() {
-            set_default(volume, &format!("{kind}.defaultMode"), json!(420));
-        }
-    }
-    if at(volume, "hostPath").is_object() {
-        set_default(volume, "hostPath.type", json!(""));
-    }
-    for source in items(volume, "projected.sources") {
-        if at(source, "serviceAccountToken").is_object() {
-            set_default(source, "serviceAccountToken.expirationSeconds", json!(3600));
-        }
-        for item in items(source, "downwardAPI.items") {
-            if at(item, "fieldRef").is_object() {
-                set_default(item, "fieldRef.apiVersion", json!("v1"));
-            }
-        }
-    }
-    for item in items(volume, "downwardAPI.items") {
-        if at(item, "fieldRef").is_object() {
-            set_default(item, "fieldRef.apiVersion", json!("v1"));
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -548,8 +387,8 @@ mod tests {
         let mut object = json!({"spec": {"limits": [
             {"type": "Container", "default": {"cpu": "1"}, "max": {"memory": "1Gi"}, "min": {"cpu": "10m"}},
             {"type": "Pod", "max": {"cpu": "2"}}]}});
-        let resource = crate::resources::by_name("limitranges").expect("known");
-        apply(resource, &mut object);
+        let resource = &crate::resources::LIMIT_RANGES;
+        resource.apply_defaults(&mut object);
         let limit = &object["spec"]["limits"][0];
         assert_eq!(limit["default"], json!({"cpu": "1", "memory": "1Gi"}));
         assert_eq!(
@@ -563,12 +402,12 @@ mod tests {
     fn only_pods_request_their_limits() {
         let spec = json!({"containers": [{"name": "a", "resources": {"limits": {"cpu": "1"}}}]});
         let mut pod = json!({"spec": spec});
-        apply(crate::resources::by_name("pods").expect("known"), &mut pod);
+        crate::resources::PODS.apply_defaults(&mut pod);
         let resources = &pod["spec"]["containers"][0]["resources"];
         assert_eq!(resources["requests"], json!({"cpu": "1"}));
         // Else its limit could not be lowered later.
         let mut set = json!({"spec": {"template": {"spec": spec}}});
-        apply(crate::resources::by_name("rs").expect("known"), &mut set);
+        crate::resources::REPLICA_SETS.apply_defaults(&mut set);
         let resources = &set["spec"]["template"]["spec"]["containers"][0]["resources"];
         assert_eq!(resources, &json!({"limits": {"cpu": "1"}}));
     }
@@ -577,8 +416,8 @@ mod tests {
     fn a_deployment_gets_its_defaults() {
         let mut object = json!({"spec": {"selector": {}, "template": {"spec": {"containers": [
             {"name": "a", "image": "nginx"}, {"name": "b", "image": "reg:5000/x:1.2"}]}}}});
-        let resource = crate::resources::by_name("deploy").expect("known");
-        apply(resource, &mut object);
+        let resource = &crate::resources::DEPLOYMENTS;
+        resource.apply_defaults(&mut object);
         let spec = at(&object, "spec.template.spec");
         assert_eq!(text(&spec["containers"][0], "imagePullPolicy"), "Always");
         assert_eq!(

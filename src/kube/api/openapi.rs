@@ -6,7 +6,7 @@
 
 use serde_json::{Map, Value, json};
 
-use crate::resources::{RESOURCES, Resource};
+use crate::resources::{Registry, Resource};
 use crate::schema;
 
 const PATCH_TYPES: [&str; 4] = [
@@ -20,23 +20,31 @@ const PATCH_TYPES: [&str; 4] = [
 /// (`#/components/schemas/` or `#/definitions/`).
 pub fn definitions(resources: &[&Resource], base: &str) -> Map<String, Value> {
     let mut generator = schemars::SchemaGenerator::default();
-    let mut roots: Vec<(String, &Resource)> = Vec::new();
+    let mut roots = Map::new();
     for resource in resources {
-        if let Some(name) = schema::generate(resource, &mut generator) {
-            roots.push((name, resource));
+        if let Some(schema) = &resource.schema {
+            let mut definition = schema.generate(&mut generator);
+            definition["x-kubernetes-group-version-kind"] = json!([kind_of(resource)]);
+            roots.insert(schema.name().into_owned(), definition);
         }
     }
     let mut definitions = generator.take_definitions(true);
+    definitions.append(&mut roots);
     for (name, definition) in &mut definitions {
         polish(definition, base);
         merge_rules(name, definition);
     }
-    for (name, resource) in roots {
-        if let Some(definition) = definitions.get_mut(&name) {
-            definition["x-kubernetes-group-version-kind"] = json!([kind_of(resource)]);
-        }
-    }
     definitions
+}
+
+/// Only built-in kinds take strategic merge patches.
+fn patch_types(resource: &Resource) -> &[&str] {
+    let [others @ .., _strategic] = &PATCH_TYPES;
+    if resource.is_builtin() {
+        &PATCH_TYPES
+    } else {
+        others
+    }
 }
 
 fn kind_of(resource: &Resource) -> Value {
@@ -148,8 +156,8 @@ fn paths_v3(resource: &Resource, definition: &str, paths: &mut Map<String, Value
     };
     let mut item = json!({});
     let mut list = json!({});
-    for verb in resource.verbs {
-        match *verb {
+    for verb in &resource.verbs {
+        match verb.as_str() {
             "get" => item["get"] = operation("get", false, &[], Vec::new()),
             "update" => item["put"] = operation("put", true, &["*/*"], writes()),
             "delete" => {
@@ -159,7 +167,7 @@ fn paths_v3(resource: &Resource, definition: &str, paths: &mut Map<String, Value
             "patch" => {
                 let mut parameters = writes();
                 parameters.push(parameter("force", "boolean"));
-                item["patch"] = operation("patch", true, &PATCH_TYPES, parameters);
+                item["patch"] = operation("patch", true, patch_types(resource), parameters);
             }
             "list" => list["get"] = operation("list", false, &[], Vec::new()),
             "create" => list["post"] = operation("post", true, &["*/*"], writes()),
@@ -175,11 +183,8 @@ fn paths_v3(resource: &Resource, definition: &str, paths: &mut Map<String, Value
 }
 
 /// The v3 document of a group and version; none if nothing is served there.
-pub fn v3(group: &str, version: &str) -> Option<Value> {
-    let resources: Vec<&Resource> = RESOURCES
-        .iter()
-        .filter(|r| r.group == group && r.version == version)
-        .collect();
+pub fn v3(registry: &Registry, group: &str, version: &str) -> Option<Value> {
+    let resources = registry.in_version(group, version);
     if resources.is_empty() {
         return None;
     }
@@ -190,8 +195,8 @@ pub fn v3(group: &str, version: &str) -> Option<Value> {
     );
     let mut paths = Map::new();
     for resource in resources {
-        if let Some(root) = schema::root(resource) {
-            paths_v3(resource, &root.name, &mut paths);
+        if let Some(schema) = &resource.schema {
+            paths_v3(resource, &schema.name(), &mut paths);
         }
     }
     Some(
@@ -204,31 +209,31 @@ pub fn v3(group: &str, version: &str) -> Option<Value> {
 pub const VERSION: &str = "v1.32.4";
 
 /// The paths `/openapi/v3/…` that can be asked for.
-pub fn v3_index() -> Vec<(String, String, String)> {
-    let mut index = vec![("api/v1".to_string(), String::new(), "v1".to_string())];
-    for (group, versions) in crate::resources::groups() {
+pub fn v3_index(registry: &Registry) -> Vec<(String, &str, &str)> {
+    let mut index = Vec::new();
+    for (group, versions) in registry.groups() {
         for version in versions {
-            index.push((
-                format!("apis/{group}/{version}"),
-                group.to_string(),
-                version.to_string(),
-            ));
+            let path = match group {
+                "" => format!("api/{version}"),
+                _ => format!("apis/{group}/{version}"),
+            };
+            index.push((path, group, version));
         }
     }
     index
 }
 
 /// The v2 document.
-pub fn v2() -> Value {
-    let resources: Vec<&Resource> = RESOURCES.iter().collect();
+pub fn v2(registry: &Registry) -> Value {
+    let resources: Vec<&Resource> = registry.iter().map(AsRef::as_ref).collect();
     let definitions = definitions(&resources, "#/definitions/");
     let mut paths = Map::new();
     for resource in resources {
-        let Some(root) = schema::root(resource) else {
+        let Some(schema) = &resource.schema else {
             continue;
         };
         let body = json!({"name": "body", "in": "body", "required": true,
-            "schema": {"$ref": format!("#/definitions/{}", root.name)}});
+            "schema": {"$ref": format!("#/definitions/{}", schema.name())}});
         let query = |name: &str| json!({"name": name, "in": "query", "type": "string", "uniqueItems": true});
         let collection = resource.path(
             if resource.namespaced {
@@ -238,10 +243,10 @@ pub fn v2() -> Value {
             },
             "",
         );
-        if resource.verbs.contains(&"patch") {
+        if resource.supports("patch") {
             paths.insert(
                 format!("{collection}/{{name}}"),
-                json!({"patch": {"consumes": PATCH_TYPES, "parameters": [body, query("dryRun"), query("fieldManager"), query("fieldValidation")],
+                json!({"patch": {"consumes": patch_types(resource), "parameters": [body, query("dryRun"), query("fieldManager"), query("fieldValidation")],
                     "responses": {"200": {"description": "OK"}}, "x-kubernetes-action": "patch",
                     "x-kubernetes-group-version-kind": kind_of(resource)}}),
             );

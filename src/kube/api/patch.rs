@@ -97,8 +97,9 @@ mod tests {
     use serde_json::json;
 
     fn deployment() -> std::sync::Arc<Struct> {
-        crate::resources::by_name("deploy")
-            .and_then(crate::schema::root)
+        crate::resources::Registry::builtin()
+            .by_name("deploy")
+            .and_then(|resource| resource.shape())
             .expect("deployments have a schema")
     }
 

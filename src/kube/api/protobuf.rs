@@ -7,10 +7,11 @@ use std::collections::HashMap;
 use std::sync::OnceLock;
 
 use base64::Engine as _;
+use k8s_openapi::api;
 use serde_json::{Map, Value, json};
 
-use crate::resources::{self, Resource};
-use crate::schema::{self, Struct, Type};
+use crate::resources;
+use crate::schema::{self, Schema, Struct, Type};
 
 /// Why bytes could not be read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -173,7 +174,7 @@ pub fn decode(bytes: &[u8]) -> Result<Value, ProtobufError> {
         }
     }
     let root = if kind == "DeleteOptions" {
-        schema::delete_options()
+        Some(schema::delete_options())
     } else {
         root(&api_version, &kind)
     };
@@ -186,21 +187,19 @@ pub fn decode(bytes: &[u8]) -> Result<Value, ProtobufError> {
 }
 
 fn root(api_version: &str, kind: &str) -> Option<std::sync::Arc<Struct>> {
-    if let Some(resource) = resources::by_kind(api_version, kind) {
-        return schema::root(resource);
+    if let Some(resource) = resources::Registry::builtin().by_kind(api_version, kind) {
+        return resource.shape();
     }
     // Bodies of subresources are not in the table of resources.
-    let (group, kind) = match (api_version, kind) {
-        ("authentication.k8s.io/v1", "TokenRequest") => ("authentication.k8s.io", "TokenRequest"),
-        ("policy/v1", "Eviction") => ("policy", "Eviction"),
-        ("autoscaling/v1", "Scale") => ("autoscaling", "Scale"),
-        _ => return None,
-    };
-    schema::root(&Resource {
-        group,
-        kind,
-        ..resources::RESOURCES[0]
-    })
+    static TOKEN_REQUEST: Schema = Schema::of::<api::authentication::v1::TokenRequest>();
+    static EVICTION: Schema = Schema::of::<api::policy::v1::Eviction>();
+    static SCALE: Schema = Schema::of::<api::autoscaling::v1::Scale>();
+    match (api_version, kind) {
+        ("authentication.k8s.io/v1", "TokenRequest") => Some(TOKEN_REQUEST.root()),
+        ("policy/v1", "Eviction") => Some(EVICTION.root()),
+        ("autoscaling/v1", "Scale") => Some(SCALE.root()),
+        _ => None,
+    }
 }
 
 fn message(
@@ -380,11 +379,9 @@ fn value(kind: &Type, content: Wire<'_>, field: &str) -> Result<Option<Value>, P
             }
             found
         }
-        (Type::Struct(name), Wire::Bytes(bytes)) => {
+        (Type::Struct(shape), Wire::Bytes(bytes)) => {
             let mut inner = Map::new();
-            if let Some(shape) = schema::by_name(name) {
-                message(&shape, table_name(name), bytes, &mut inner)?;
-            }
+            message(shape, table_name(&shape.name), bytes, &mut inner)?;
             Some(Value::Object(inner))
         }
         _ => return Err(ProtobufError::Malformed),
@@ -466,8 +463,8 @@ mod tests {
 
     #[test]
     fn every_structure_of_the_schemas_has_numbers() {
-        for resource in resources::RESOURCES {
-            let root = schema::root(resource).expect("a schema");
+        for resource in resources::Registry::builtin().iter() {
+            let root = resource.shape().expect("a schema");
             assert!(
                 numbers().contains_key(table_name(&root.name)),
                 "{}",

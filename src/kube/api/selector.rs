@@ -225,7 +225,7 @@ impl Parser {
                 "found '{key}', expected: !, identifier, or 'end of string'"
             )));
         }
-        if let Some(problem) = crate::validate::qualified_name(&key).first() {
+        if let Some(problem) = crate::names::qualified_name(&key).first() {
             return Err(SelectorError(format!(
                 "<nil>: Invalid value: \"{key}\": {problem}"
             )));
@@ -317,66 +317,21 @@ impl FieldSelector {
     }
 
     /// Refuses fields that the kind can't be selected by, with the server's text.
-    pub fn check(&self, kind: &str, plural: &str) -> Result<(), SelectorError> {
-        let allowed: &[&str] = match plural {
-            "pods" => &[
-                "metadata.name",
-                "metadata.namespace",
-                "spec.nodeName",
-                "spec.restartPolicy",
-                "spec.schedulerName",
-                "spec.serviceAccountName",
-                "spec.hostNetwork",
-                "status.phase",
-                "status.podIP",
-                "status.podIPs",
-                "status.nominatedNodeName",
-            ],
-            "nodes" => &["metadata.name", "metadata.namespace", "spec.unschedulable"],
-            "events" => &[
-                "metadata.name",
-                "metadata.namespace",
-                "involvedObject.kind",
-                "involvedObject.namespace",
-                "involvedObject.name",
-                "involvedObject.uid",
-                "involvedObject.apiVersion",
-                "involvedObject.resourceVersion",
-                "involvedObject.fieldPath",
-                "reason",
-                "reportingComponent",
-                "source",
-                "type",
-            ],
-            "namespaces" => &["metadata.name", "metadata.namespace", "status.phase"],
-            "secrets" => &["metadata.name", "metadata.namespace", "type"],
-            "services" => &[
-                "metadata.name",
-                "metadata.namespace",
-                "spec.clusterIP",
-                "spec.type",
-            ],
-            "jobs" => &["metadata.name", "metadata.namespace", "status.successful"],
-            "replicasets" | "replicationcontrollers" => {
-                &["metadata.name", "metadata.namespace", "status.replicas"]
-            }
-            "certificatesigningrequests" => {
-                &["metadata.name", "metadata.namespace", "spec.signerName"]
-            }
-            _ => &["metadata.name", "metadata.namespace"],
-        };
+    pub fn check(&self, selectable: &[String]) -> Result<(), SelectorError> {
         for (field, _, _) in &self.terms {
-            if !allowed.contains(&field.as_str()) {
-                let text = if allowed.len() == 2 {
-                    format!(
-                        "\"{field}\" is not a known field selector: only \"metadata.name\", \"metadata.namespace\""
-                    )
-                } else {
-                    format!("field label not supported: {field}")
-                };
-                let _ = kind;
-                return Err(SelectorError(text));
+            if field == "metadata.name"
+                || field == "metadata.namespace"
+                || selectable.contains(field)
+            {
+                continue;
             }
+            return Err(SelectorError(if selectable.is_empty() {
+                format!(
+                    "\"{field}\" is not a known field selector: only \"metadata.name\", \"metadata.namespace\""
+                )
+            } else {
+                format!("field label not supported: {field}")
+            }));
         }
         Ok(())
     }

@@ -2,265 +2,173 @@
 //!
 //! Source of columns and cells: `pkg/printers/internalversion/printers.go` of 1.32.
 
+use std::borrow::Cow;
+
 use serde_json::{Value, json};
 
+use crate::jsonpath::{JsonPath, JsonPathError};
 use crate::object::{self, at, int, list, map, text};
-use crate::resources::Resource;
 
-mod pod;
-mod rows;
-mod scaler;
+pub(crate) mod pod;
+pub(crate) mod rows;
+pub(crate) mod scaler;
+pub(crate) mod workload;
 
-/// One column: name, type, format and priority (0 always, 1 only `-o wide`).
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// A column of a table.
+#[derive(Clone)]
 pub struct Column {
-    /// Header as the server spells it, e.g. `Ready`.
-    pub name: &'static str,
-    /// `string`, `integer` or `date`.
-    pub kind: &'static str,
-    /// `name` for the column that names the object, else empty.
-    pub format: &'static str,
-    /// 0 is always shown, 1 only in wide output.
-    pub priority: u8,
+    /// The header as the server spells it, e.g. `Ready`.
+    name: Cow<'static, str>,
+    /// `string`, `integer`, `number`, `boolean` or `date`.
+    kind: Cow<'static, str>,
+    /// 0 is always shown, 1 only with `-o wide`.
+    priority: u8,
+    source: Source,
 }
 
-const fn column(name: &'static str) -> Column {
+/// Where a column's cells come from.
+#[derive(Clone, PartialEq)]
+enum Source {
+    Name,
+    Age,
+    Created,
+    /// A JSONPath without the braces.
+    Path(String),
+    /// The kind's [`Cells`].
+    Computed,
+}
+
+impl Column {
+    /// A column with a header and an OpenAPI type such as `integer`. A `date` is shown as an age.
+    pub fn new(name: &str, kind: &str) -> Column {
+        Column {
+            name: name.to_owned().into(),
+            kind: kind.to_owned().into(),
+            priority: 0,
+            source: Source::Computed,
+        }
+    }
+
+    /// Takes the cells from a JSONPath such as `.spec.size`. A missing field gives null.
+    pub fn at(mut self, path: &str) -> Column {
+        self.source = Source::Path(path.to_owned());
+        self
+    }
+
+    /// Shows the column only with `-o wide`.
+    pub const fn wide(mut self) -> Column {
+        self.priority = 1;
+        self
+    }
+
+    fn cell(&self, object: &Value, now: i64) -> Option<Value> {
+        Some(match &self.source {
+            Source::Name => json!(object::name(object)),
+            Source::Age => age(object, now),
+            Source::Created => at(object, "metadata.creationTimestamp").clone(),
+            Source::Path(path) => {
+                let found = parse_path(path).ok()?.find(object).ok()?;
+                match found.first()?.first()? {
+                    Value::String(time) if self.kind == "date" => {
+                        json!(crate::time::age(time, now))
+                    }
+                    value => value.clone(),
+                }
+            }
+            Source::Computed => return None,
+        })
+    }
+}
+
+fn parse_path(path: &str) -> Result<JsonPath, JsonPathError> {
+    Ok(JsonPath::parse(&format!("{{{path}}}"))?.allow_missing_keys(true))
+}
+
+const fn column(name: &'static str, kind: &'static str, source: Source) -> Column {
     Column {
-        name,
-        kind: "string",
-        format: "",
+        name: Cow::Borrowed(name),
+        kind: Cow::Borrowed(kind),
         priority: 0,
+        source,
     }
 }
-const fn integer(name: &'static str) -> Column {
-    Column {
-        kind: "integer",
-        ..column(name)
-    }
-}
-const fn wide(name: &'static str) -> Column {
-    Column {
-        priority: 1,
-        ..column(name)
-    }
-}
-const NAME: Column = Column {
-    format: "name",
-    ..column("Name")
-};
-const AGE: Column = column("Age");
 
-/// The columns of a resource's table.
-pub fn columns(resource: &Resource) -> Vec<Column> {
-    let c = column;
-    let i = integer;
-    let w = wide;
-    let images = [w("Containers"), w("Images"), w("Selector")];
-    let mut columns = vec![NAME];
-    let rest: Vec<Column> = match (resource.group, resource.plural) {
-        ("", "pods") => vec![
-            c("Ready"),
-            c("Status"),
-            c("Restarts"),
-            AGE,
-            w("IP"),
-            w("Node"),
-            w("Nominated Node"),
-            w("Readiness Gates"),
-        ],
-        ("", "podtemplates") => vec![c("Containers"), c("Images"), c("Pod Labels")],
-        ("", "replicationcontrollers") | ("apps", "replicasets") => {
-            [&[i("Desired"), i("Current"), i("Ready"), AGE][..], &images].concat()
+pub(crate) const fn string(name: &'static str) -> Column {
+    column(name, "string", Source::Computed)
+}
+
+pub(crate) const fn integer(name: &'static str) -> Column {
+    column(name, "integer", Source::Computed)
+}
+
+pub(crate) const fn wide(name: &'static str) -> Column {
+    string(name).wide()
+}
+
+pub(crate) const NAME: Column = column("Name", "string", Source::Name);
+pub(crate) const AGE: Column = column("Age", "string", Source::Age);
+
+/// Computes an object's cell for each column that its kind declares. The second argument is the
+/// current time in seconds since the Unix epoch.
+pub(crate) type Cells = fn(&Value, i64) -> Vec<Value>;
+
+/// How the objects of a kind become table rows.
+pub struct Printer {
+    columns: Vec<Column>,
+    /// `None` if each column finds its own cells.
+    cells: Option<Cells>,
+    pub(crate) conditions: Option<fn(&Value) -> Vec<Value>>,
+}
+
+impl Default for Printer {
+    fn default() -> Printer {
+        Printer::new(&[column("Created At", "date", Source::Created)], None)
+    }
+}
+
+impl Printer {
+    /// The name comes first, unless `columns` has [`NAME`] elsewhere.
+    pub(crate) fn new(columns: &[Column], cells: Option<Cells>) -> Printer {
+        let mut columns = columns.to_vec();
+        if !columns.iter().any(|column| column.source == Source::Name) {
+            columns.insert(0, NAME);
         }
-        ("apps", "deployments") => [
-            &[c("Ready"), i("Up-to-date"), i("Available"), AGE][..],
-            &images,
-        ]
-        .concat(),
-        ("apps", "daemonsets") => [
-            &[
-                i("Desired"),
-                i("Current"),
-                i("Ready"),
-                i("Up-to-date"),
-                i("Available"),
-                c("Node Selector"),
-                AGE,
-            ][..],
-            &images,
-        ]
-        .concat(),
-        ("apps", "statefulsets") => vec![c("Ready"), AGE, w("Containers"), w("Images")],
-        ("apps", "controllerrevisions") => vec![c("Controller"), i("Revision"), AGE],
-        ("batch", "jobs") => [
-            &[c("Status"), c("Completions"), c("Duration"), AGE][..],
-            &images,
-        ]
-        .concat(),
-        ("batch", "cronjobs") => [
-            &[
-                c("Schedule"),
-                c("Timezone"),
-                c("Suspend"),
-                i("Active"),
-                c("Last Schedule"),
-                AGE,
-            ][..],
-            &images,
-        ]
-        .concat(),
-        ("", "services") => vec![
-            c("Type"),
-            c("Cluster-IP"),
-            c("External-IP"),
-            c("Port(s)"),
-            AGE,
-            w("Selector"),
-        ],
-        ("networking.k8s.io", "ingresses") => {
-            vec![c("Class"), c("Hosts"), c("Address"), c("Ports"), AGE]
+        Printer {
+            columns,
+            cells,
+            conditions: None,
         }
-        ("networking.k8s.io", "ingressclasses") => vec![c("Controller"), c("Parameters"), AGE],
-        ("networking.k8s.io", "networkpolicies") => vec![c("Pod-Selector"), AGE],
-        ("", "endpoints") => vec![c("Endpoints"), AGE],
-        ("discovery.k8s.io", "endpointslices") => {
-            vec![c("AddressType"), c("Ports"), c("Endpoints"), AGE]
-        }
-        ("", "nodes") => vec![
-            c("Status"),
-            c("Roles"),
-            AGE,
-            c("Version"),
-            w("Internal-IP"),
-            w("External-IP"),
-            w("OS-Image"),
-            w("Kernel-Version"),
-            w("Container-Runtime"),
-        ],
-        ("", "events") | ("events.k8s.io", "events") => {
-            columns.clear();
-            vec![
-                c("Last Seen"),
-                c("Type"),
-                c("Reason"),
-                c("Object"),
-                w("Subobject"),
-                w("Source"),
-                c("Message"),
-                w("First Seen"),
-                w("Count"),
-                Column {
-                    priority: 1,
-                    ..NAME
-                },
-            ]
-        }
-        ("", "namespaces") => vec![c("Status"), AGE],
-        ("", "secrets") => vec![c("Type"), i("Data"), AGE],
-        ("", "serviceaccounts") => vec![i("Secrets"), AGE],
-        ("", "configmaps") => vec![i("Data"), AGE],
-        ("", "resourcequotas") => vec![c("Request"), c("Limit"), AGE],
-        ("", "componentstatuses") => vec![c("Status"), c("Message"), c("Error")],
-        ("", "persistentvolumes") => vec![
-            c("Capacity"),
-            c("Access Modes"),
-            c("Reclaim Policy"),
-            c("Status"),
-            c("Claim"),
-            c("StorageClass"),
-            c("VolumeAttributesClass"),
-            c("Reason"),
-            AGE,
-            w("VolumeMode"),
-        ],
-        ("", "persistentvolumeclaims") => vec![
-            c("Status"),
-            c("Volume"),
-            c("Capacity"),
-            c("Access Modes"),
-            c("StorageClass"),
-            c("VolumeAttributesClass"),
-            AGE,
-            w("VolumeMode"),
-        ],
-        ("storage.k8s.io", "storageclasses") => vec![
-            c("Provisioner"),
-            c("ReclaimPolicy"),
-            c("VolumeBindingMode"),
-            c("AllowVolumeExpansion"),
-            AGE,
-        ],
-        ("coordination.k8s.io", "leases") => vec![c("Holder"), AGE],
-        ("rbac.authorization.k8s.io", "rolebindings" | "clusterrolebindings") => vec![
-            c("Role"),
-            AGE,
-            w("Users"),
-            w("Groups"),
-            w("ServiceAccounts"),
-        ],
-        ("scheduling.k8s.io", "priorityclasses") => {
-            vec![c("Value"), c("Global-Default"), AGE, c("PreemptionPolicy")]
-        }
-        ("policy", "poddisruptionbudgets") => vec![
-            c("Min Available"),
-            c("Max Unavailable"),
-            i("Allowed Disruptions"),
-            AGE,
-        ],
-        ("autoscaling", "horizontalpodautoscalers") => vec![
-            c("Reference"),
-            c("Targets"),
-            c("MinPods"),
-            c("MaxPods"),
-            c("Replicas"),
-            AGE,
-        ],
-        ("certificates.k8s.io", "certificatesigningrequests") => vec![
-            AGE,
-            c("SignerName"),
-            c("Requestor"),
-            c("RequestedDuration"),
-            c("Condition"),
-        ],
-        ("node.k8s.io", "runtimeclasses") => vec![c("Handler"), AGE],
-        (
-            "admissionregistration.k8s.io",
-            "mutatingwebhookconfigurations" | "validatingwebhookconfigurations",
-        ) => vec![i("Webhooks"), AGE],
-        _ => vec![Column {
-            kind: "date",
-            ..column("Created At")
-        }],
+    }
+
+    /// Describes the first column that could never show anything.
+    pub(crate) fn problem(&self) -> Option<String> {
+        self.columns.iter().find_map(|column| {
+            let reason = match &column.source {
+                Source::Path(path) => parse_path(path).err()?.to_string(),
+                Source::Computed if self.cells.is_none() => "no path".to_owned(),
+                _ => return None,
+            };
+            Some(format!("column {:?}: {reason}", column.name))
+        })
+    }
+}
+
+/// The cells of one object. `now` is in seconds since the Unix epoch.
+pub fn cells(printer: &Printer, object: &Value, now: i64) -> Vec<Value> {
+    let Printer { columns, cells, .. } = printer;
+    let cell = |column: &Column| column.cell(object, now).unwrap_or_default();
+    let Some(compute) = cells else {
+        return columns.iter().map(cell).collect();
     };
-    columns.extend(rest);
-    columns
-}
-
-/// The cells of one object, in the order of [`columns`]. `now` is in seconds since
-/// the Unix epoch.
-pub fn cells(resource: &Resource, object: &Value, now: i64) -> Vec<Value> {
-    let name = json!(object::name(object));
-    let age = json!(crate::time::age(
-        text(object, "metadata.creationTimestamp"),
-        now
-    ));
-    let mut cells = vec![name];
-    match (resource.group, resource.plural) {
-        ("", "pods") => cells.extend(pod::cells(object, age, now)),
-        ("", "events") | ("events.k8s.io", "events") => return rows::event(object, now),
-        ("", "nodes") => cells.extend(rows::node(object, age)),
-        ("", "services") => cells.extend(rows::service(object, age)),
-        ("apps", _) => cells.extend(rows::apps(resource.plural, object, age)),
-        ("batch", _) => cells.extend(rows::batch(resource.plural, object, age, now)),
-        ("", "replicationcontrollers") => {
-            cells.extend(rows::apps("replicasets", object, age));
-        }
-        _ => match rows::small(resource, object, age, now) {
-            Some(rest) => cells.extend(rest),
-            None => cells.push(at(object, "metadata.creationTimestamp").clone()),
-        },
+    let mut cells = compute(object, now);
+    if columns[0].source == Source::Name {
+        cells.insert(0, cell(&NAME));
     }
     cells
+}
+
+fn age(object: &Value, now: i64) -> Value {
+    crate::time::age(text(object, "metadata.creationTimestamp"), now).into()
 }
 
 /// `<none>` for an empty text.
@@ -330,33 +238,39 @@ fn number(object: &Value, path: &str) -> Value {
 /// The whole `meta.k8s.io/v1` Table of some objects. `include` is the query
 /// parameter `includeObject`: `None`, `Metadata` (the default) or `Object`.
 pub fn table(
-    resource: &Resource,
+    printer: &Printer,
     objects: &[Value],
     list_meta: Value,
     include: &str,
     version: &str,
     now: i64,
 ) -> Value {
-    let definitions: Vec<Value> = columns(resource)
+    let definitions: Vec<Value> = printer
+        .columns
         .iter()
         .map(|column| {
-            json!({"name": column.name, "type": column.kind, "format": column.format,
+            let format = if column.source == Source::Name {
+                "name"
+            } else {
+                ""
+            };
+            json!({"name": column.name, "type": column.kind, "format": format,
                 "description": "", "priority": column.priority})
         })
         .collect();
     let rows: Vec<Value> = objects
         .iter()
-        .map(|object| row(resource, object, include, version, now))
+        .map(|object| row(printer, object, include, version, now))
         .collect();
     json!({"kind": "Table", "apiVersion": format!("meta.k8s.io/{version}"),
         "metadata": list_meta, "columnDefinitions": definitions, "rows": rows})
 }
 
-fn row(resource: &Resource, object: &Value, include: &str, version: &str, now: i64) -> Value {
-    let cells = cells(resource, object, now);
+fn row(printer: &Printer, object: &Value, include: &str, version: &str, now: i64) -> Value {
+    let cells = cells(printer, object, now);
     let mut row = json!({ "cells": cells });
-    if resource.plural == "pods" {
-        let conditions = pod::row_conditions(object);
+    if let Some(conditions) = printer.conditions {
+        let conditions = conditions(object);
         if !conditions.is_empty() {
             row["conditions"] = Value::Array(conditions);
         }

@@ -166,7 +166,7 @@ fn lists(
 
 fn field_struct(shape: &Struct, field: &str) -> Option<Arc<Struct>> {
     match shape.fields.get(field)? {
-        Type::Struct(name) => schema::by_name(name),
+        Type::Struct(nested) => Some(nested.clone()),
         _ => None,
     }
 }
@@ -174,7 +174,7 @@ fn field_struct(shape: &Struct, field: &str) -> Option<Arc<Struct>> {
 fn item_struct(shape: &Struct, field: &str) -> Option<Arc<Struct>> {
     match shape.fields.get(field)? {
         Type::List(item) => match &**item {
-            Type::Struct(name) => schema::by_name(name),
+            Type::Struct(nested) => Some(nested.clone()),
             _ => None,
         },
         _ => None,
@@ -188,7 +188,7 @@ mod tests {
     use serde_json::json;
 
     fn pod_shape() -> std::sync::Arc<schema::Struct> {
-        schema::root(resources::by_name("pods").unwrap()).unwrap()
+        resources::PODS.shape().unwrap()
     }
 
     #[test]

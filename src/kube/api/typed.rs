@@ -6,7 +6,7 @@
 use crate::gofmt::json_compact;
 use crate::protobuf::place;
 use crate::resources;
-use crate::schema::{self, Struct, Type};
+use crate::schema::{Struct, Type};
 use serde_json::Value;
 use std::fmt::Write as _;
 use std::sync::Arc;
@@ -15,7 +15,9 @@ use std::sync::Arc;
 #[must_use]
 pub fn json_pretty(object: &Value) -> String {
     let of = |field: &str| crate::object::text(object, field);
-    let shape = resources::by_kind(of("apiVersion"), of("kind")).and_then(schema::root);
+    let shape = resources::Registry::builtin()
+        .by_kind(of("apiVersion"), of("kind"))
+        .and_then(|resource| resource.shape());
     let mut out = String::new();
     match shape {
         Some(shape) => structure(object, &shape, 0, &mut out),
@@ -88,10 +90,7 @@ fn any(value: &Value, kind: Option<&Type>, depth: usize, out: &mut String) {
             line(depth, out);
             out.push(']');
         }
-        (Value::Object(_), Some(Type::Struct(name))) => match schema::by_name(name) {
-            Some(shape) => structure(value, &shape, depth, out),
-            None => any(value, None, depth, out),
-        },
+        (Value::Object(_), Some(Type::Struct(shape))) => structure(value, shape, depth, out),
         (Value::Object(map), kind) if !map.is_empty() => {
             let item = match kind {
                 Some(Type::Map(item)) => Some(&**item),

@@ -6,52 +6,54 @@
 
 use serde_json::Value;
 
+use crate::names;
 use crate::quantity::Quantity;
-use crate::resources::Resource;
 
 mod address;
-mod autoscaler;
-mod budget;
-mod claim;
-mod class;
-mod config;
+pub(crate) mod autoscaler;
+pub(crate) mod budget;
+pub(crate) mod claim;
+pub(crate) mod class;
+pub(crate) mod config;
 mod container;
 mod cron;
-mod endpoints;
+pub(crate) mod endpoints;
 mod env;
-mod event;
+pub(crate) mod event;
 mod field;
-mod flow;
+pub(crate) mod flow;
 mod format;
-mod ingress;
+pub(crate) mod ingress;
 mod internal;
-mod job;
-mod kinds;
+pub(crate) mod job;
 mod metadata;
 mod mount;
-mod names;
-mod network_policy;
-mod node;
-mod persistent_volume;
-mod pod;
+pub(crate) mod network_policy;
+pub(crate) mod node;
+pub(crate) mod persistent_volume;
+pub(crate) mod pod;
 mod pod_update;
 mod probe;
-mod quota;
-mod rbac;
+pub(crate) mod quota;
+pub(crate) mod rbac;
 mod resources;
 mod scheduling;
 mod security;
-mod service;
-mod signing;
-mod storage;
+pub(crate) mod service;
+pub(crate) mod signing;
+pub(crate) mod storage;
 mod unified;
 mod volume;
-mod webhook;
-mod workload;
+pub(crate) mod webhook;
+pub(crate) mod workload;
 
-use field::{Field, check};
-use names::path_segment;
+pub(crate) use field::Rules;
+use field::check;
+pub(crate) use names::path_segment;
 pub use names::{dns_1035_label, dns_label, dns_subdomain, label_value, qualified_name};
+
+/// Lists what is wrong with a name; empty if it is valid.
+pub(crate) type NameFormat = fn(&str) -> Vec<String>;
 
 /// What is wrong with one field.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -151,31 +153,15 @@ fn labels(labels: &Value, path: &str, errors: &mut Vec<FieldError>) {
 
 /// Checks an object that was decoded and defaulted. `old` is the stored object on
 /// update.
-pub fn object(resource: &Resource, object: &Value, old: Option<&Value>) -> Vec<FieldError> {
+pub(crate) fn object(
+    name_format: NameFormat,
+    rules: Rules,
+    object: &Value,
+    old: Option<&Value>,
+) -> Vec<FieldError> {
     let mut errors = Vec::new();
-    let rules: fn(&Field<'_>) = match (resource.group, resource.plural) {
-        ("", "configmaps") => config::config_map,
-        ("", "pods") => pod::pod,
-        ("", "podtemplates") => workload::pod_template,
-        ("", "replicationcontrollers") => workload::replication_controller,
-        ("", "secrets") => config::secret,
-        ("", "services") => service::service,
-        ("apps", "daemonsets") => workload::daemon_set,
-        ("apps", "deployments") => workload::deployment,
-        ("apps", "replicasets") => workload::replica_set,
-        ("apps", "statefulsets") => workload::stateful_set,
-        ("batch", "cronjobs") => job::cron_job,
-        ("batch", "jobs") => job::job,
-        _ => {
-            check(object, old, &mut errors, |object| {
-                metadata::metadata(resource, object);
-            });
-            kinds::object(resource, object, old, &mut errors);
-            return errors;
-        }
-    };
     check(object, old, &mut errors, |object| {
-        metadata::metadata(resource, object);
+        metadata::metadata(name_format, object);
         rules(object);
     });
     errors
@@ -185,5 +171,7 @@ fn quantity(value: &Value) -> Option<Quantity> {
     Quantity::parse(value.as_str()?)
 }
 
+#[cfg(test)]
+mod kinds_tests;
 #[cfg(test)]
 mod tests;

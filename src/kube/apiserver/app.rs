@@ -15,6 +15,7 @@ use crate::authn::Authenticator;
 use crate::authz::Authorizer;
 use crate::cache::Cache;
 use crate::etcd::{Etcd, EtcdError};
+use crate::kinds::Kinds;
 use crate::status::Failure;
 use crate::tls::Fresh;
 
@@ -43,6 +44,8 @@ pub struct Settings {
 pub struct App {
     /// Settings.
     pub settings: Settings,
+    /// The kinds that are served.
+    pub kinds: Kinds,
     /// Storage.
     pub etcd: Etcd,
     caches: Arc<Caches>,
@@ -148,6 +151,7 @@ impl App {
     /// Puts the parts together.
     pub fn new(
         settings: Settings,
+        kinds: Kinds,
         etcd: Etcd,
         caches: Arc<Caches>,
         authenticator: Authenticator,
@@ -156,6 +160,7 @@ impl App {
     ) -> App {
         App {
             settings,
+            kinds,
             etcd,
             caches,
             authenticator,
@@ -170,6 +175,24 @@ impl App {
     /// The cache of a resource.
     pub fn cache(&self, resource: &Resource) -> Arc<Cache> {
         self.caches.of(resource)
+    }
+
+    /// Drops the caches of kinds as they are removed. Runs for as long as the server does.
+    pub async fn drop_unused_caches(self: Arc<Self>) {
+        let mut changes = self.kinds.subscribe();
+        while changes.changed().await.is_ok() {
+            self.caches.by_prefix.lock().retain(|prefix, cache| {
+                let used = self
+                    .kinds
+                    .current()
+                    .iter()
+                    .any(|kind| kind.key_prefix("") == *prefix);
+                if !used {
+                    cache.stop();
+                }
+                used
+            });
+        }
     }
 
     /// The cache of a resource by its plural, brought up to date with etcd as far as

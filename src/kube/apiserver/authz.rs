@@ -162,7 +162,7 @@ impl Authorizer {
         user: &User,
         namespace: &str,
         visit: &mut dyn FnMut(&Value, &dyn Fn() -> String) -> bool,
-        missing: &mut Vec<(&'static Resource, String)>,
+        missing: &mut Vec<(Arc<Resource>, String)>,
     ) {
         let bound = |binding: &Value, ns: &str| {
             list(binding, "subjects")
@@ -175,15 +175,13 @@ impl Authorizer {
                 return true;
             };
             let (kind, name) = (text(binding, "roleRef.kind"), text(binding, "roleRef.name"));
-            let role = match kind {
-                "Role" => self.roles.get(&format!("/registry/roles/{ns}/{name}")),
-                _ => self
-                    .cluster_roles
-                    .get(&format!("/registry/clusterroles/{name}")),
+            let (resource, cache) = match kind {
+                "Role" => (&resources::ROLES, &self.roles),
+                "ClusterRole" => (&resources::CLUSTER_ROLES, &self.cluster_roles),
+                _ => return true,
             };
-            let Some(role) = role else {
-                let resource = resources::by_kind("rbac.authorization.k8s.io/v1", kind);
-                missing.extend(resource.map(|resource| (resource, name.to_owned())));
+            let Some(role) = cache.get(&resource.key(ns, name)) else {
+                missing.push((Arc::clone(resource), name.to_owned()));
                 return true;
             };
             let describe = || {

@@ -4,6 +4,8 @@
 //! Source: `plugin/pkg/auth/authorizer/rbac/bootstrappolicy/policy.go` and the post-start
 //! hooks of 1.32. Existing objects are left as they are, but for RBAC's.
 
+use std::sync::Arc;
+
 use futures_util::future::join_all;
 use kube_api::object::{self, set};
 use kube_api::resources::{self, Resource};
@@ -24,19 +26,17 @@ fn complete(resource: &Resource, mut object: Value) -> Value {
         "metadata.creationTimestamp",
         json!(kube_api::time::rfc3339(now())),
     );
-    kube_api::defaults::apply(resource, &mut object);
+    resource.apply_defaults(&mut object);
     object
 }
 
-fn all(app: &App) -> Vec<(&'static Resource, Value)> {
-    let mut objects: Vec<(&'static Resource, Value)> = Vec::new();
-    let mut add = |group: &str, plural: &str, object: Value| {
-        if let Some(resource) = resources::by_group_resource(group, plural) {
-            objects.push((resource, complete(resource, object)));
-        }
+fn all(app: &App) -> Vec<(Arc<Resource>, Value)> {
+    let mut objects: Vec<(Arc<Resource>, Value)> = Vec::new();
+    let mut add = |resource: &Arc<Resource>, object: Value| {
+        objects.push((Arc::clone(resource), complete(resource, object)));
     };
     for name in ["default", "kube-system", "kube-public", "kube-node-lease"] {
-        add("", "namespaces", json!({"metadata": {"name": name}}));
+        add(&resources::NAMESPACES, json!({"metadata": {"name": name}}));
     }
     for (name, value, description) in [
         (
@@ -51,25 +51,22 @@ fn all(app: &App) -> Vec<(&'static Resource, Value)> {
         ),
     ] {
         add(
-            "scheduling.k8s.io",
-            "priorityclasses",
+            &resources::PRIORITY_CLASSES,
             json!({"metadata": {"name": name, "generation": 1},
             "value": value, "description": description}),
         );
     }
     let address = crate::rest::services::first_address(app.settings.service_network).to_string();
     add(
-        "",
-        "services",
+        &resources::SERVICES,
         json!({"metadata": {"name": "kubernetes", "namespace": "default",
             "labels": {"component": "apiserver", "provider": "kubernetes"}},
         "spec": {"type": "ClusterIP", "clusterIP": address, "clusterIPs": [address],
             "ipFamilies": ["IPv4"], "ipFamilyPolicy": "SingleStack",
             "ports": [{"name": "https", "protocol": "TCP", "port": 443, "targetPort": app.settings.port}]}}),
     );
-    let rbac = "rbac.authorization.k8s.io";
-    for (plural, object) in roles::all() {
-        add(rbac, plural, object);
+    for (resource, object) in roles::all() {
+        add(&resource, object);
     }
     objects
 }
@@ -110,28 +107,17 @@ async fn create(app: &App, resource: &Resource, object: &Value) -> Result<(), Et
 async fn endpoints(app: &App) -> Result<(), EtcdError> {
     let address = app.settings.advertise.to_string();
     let port = app.settings.port;
-    let meta = json!({"name": "kubernetes", "namespace": "default"});
-    let mut objects = Vec::new();
-    if let Some(resource) = resources::by_group_resource("", "endpoints") {
-        let mut meta = meta.clone();
-        meta["labels"] = json!({"endpointslice.kubernetes.io/skip-mirror": "true"});
-        objects.push((
-            resource,
-            json!({"metadata": meta, "subsets": [{"addresses": [{"ip": address}],
-            "ports": [{"name": "https", "port": port, "protocol": "TCP"}]}]}),
-        ));
-    }
-    if let Some(resource) = resources::by_group_resource("discovery.k8s.io", "endpointslices") {
-        let mut meta = meta;
-        meta["labels"] = json!({"kubernetes.io/service-name": "kubernetes"});
-        objects.push((
-            resource,
-            json!({"metadata": meta, "addressType": "IPv4",
-            "endpoints": [{"addresses": [address], "conditions": {"ready": true}}],
-            "ports": [{"name": "https", "port": port, "protocol": "TCP"}]}),
-        ));
-    }
-    for (resource, object) in objects {
+    let meta = |label: &str, value: &str| json!({"name": "kubernetes", "namespace": "default", "labels": {label: value}});
+    let ports = json!([{"name": "https", "port": port, "protocol": "TCP"}]);
+    let endpoints = json!({"metadata": meta("endpointslice.kubernetes.io/skip-mirror", "true"),
+        "subsets": [{"addresses": [{"ip": address}], "ports": ports}]});
+    let slice = json!({"metadata": meta("kubernetes.io/service-name", "kubernetes"),
+        "addressType": "IPv4", "ports": ports,
+        "endpoints": [{"addresses": [address], "conditions": {"ready": true}}]});
+    for (resource, object) in [
+        (&resources::ENDPOINTS, endpoints),
+        (&resources::ENDPOINT_SLICES, slice),
+    ] {
         let key = resource.key("default", "kubernetes");
         // Other servers of the cluster start at the same moment; who lost reads again.
         while !add_to(app, resource, &key, &object, &address).await? {}
@@ -143,7 +129,7 @@ async fn endpoints(app: &App) -> Result<(), EtcdError> {
 /// another server has written meanwhile.
 async fn add_to(
     app: &App,
-    resource: &'static Resource,
+    resource: &Resource,
     key: &str,
     object: &Value,
     address: &str,

@@ -7,8 +7,7 @@
 //! reference (etcd client watches resume by revision; `storage/cacher` 1.32).
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use kube_api::object;
@@ -61,7 +60,8 @@ struct State {
 pub struct Cache {
     prefix: String,
     etcd: Etcd,
-    started: AtomicBool,
+    /// The task that feeds it; `None` if it was stopped before it started.
+    feeder: OnceLock<Option<tokio::task::AbortHandle>>,
     state: Mutex<State>,
     live: broadcast::Sender<Arc<Event>>,
     reached: watch::Sender<i64>,
@@ -106,7 +106,7 @@ impl Cache {
         Arc::new(Cache {
             prefix,
             etcd,
-            started: AtomicBool::new(false),
+            feeder: OnceLock::new(),
             state: Mutex::new(State {
                 objects: BTreeMap::new(),
                 revision: 0,
@@ -122,9 +122,14 @@ impl Cache {
 
     /// Starts the feeding task once.
     pub fn start(self: &Arc<Self>) {
-        if !self.started.swap(true, Ordering::SeqCst) {
-            let cache = Arc::clone(self);
-            tokio::spawn(async move { cache.feed().await });
+        self.feeder
+            .get_or_init(|| Some(tokio::spawn(Arc::clone(self).feed()).abort_handle()));
+    }
+
+    /// Ends the feeding task and its etcd watch for good.
+    pub fn stop(&self) {
+        if let Some(feeder) = self.feeder.get_or_init(|| None) {
+            feeder.abort();
         }
     }
 

@@ -5,7 +5,7 @@
 use std::ffi::OsString;
 use std::path::Path;
 use std::process::ExitCode;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use kube_api::object::{self, text};
 use kube_api::resources::{self, Resource};
@@ -117,36 +117,32 @@ impl Shared {
 }
 
 /// The kinds that are watched, for the controllers and for garbage collection.
-const STORES: &[(&str, &str)] = &[
-    ("", "pods"),
-    ("", "nodes"),
-    ("", "namespaces"),
-    ("", "services"),
-    ("", "endpoints"),
-    ("", "serviceaccounts"),
-    ("", "configmaps"),
-    ("", "secrets"),
-    ("", "replicationcontrollers"),
-    ("", "persistentvolumes"),
-    ("", "persistentvolumeclaims"),
-    ("apps", "deployments"),
-    ("apps", "replicasets"),
-    ("apps", "daemonsets"),
-    ("apps", "statefulsets"),
-    ("apps", "controllerrevisions"),
-    ("batch", "jobs"),
-    ("batch", "cronjobs"),
-    ("discovery.k8s.io", "endpointslices"),
-    ("coordination.k8s.io", "leases"),
-    ("policy", "poddisruptionbudgets"),
-    ("certificates.k8s.io", "certificatesigningrequests"),
-    ("storage.k8s.io", "storageclasses"),
-    ("rbac.authorization.k8s.io", "clusterroles"),
+static STORES: &[&LazyLock<Arc<Resource>>] = &[
+    &resources::PODS,
+    &resources::NODES,
+    &resources::NAMESPACES,
+    &resources::SERVICES,
+    &resources::ENDPOINTS,
+    &resources::SERVICE_ACCOUNTS,
+    &resources::CONFIG_MAPS,
+    &resources::SECRETS,
+    &resources::REPLICATION_CONTROLLERS,
+    &resources::PERSISTENT_VOLUMES,
+    &resources::PERSISTENT_VOLUME_CLAIMS,
+    &resources::DEPLOYMENTS,
+    &resources::REPLICA_SETS,
+    &resources::DAEMON_SETS,
+    &resources::STATEFUL_SETS,
+    &resources::CONTROLLER_REVISIONS,
+    &resources::JOBS,
+    &resources::CRON_JOBS,
+    &resources::ENDPOINT_SLICES,
+    &resources::LEASES,
+    &resources::POD_DISRUPTION_BUDGETS,
+    &resources::CERTIFICATE_SIGNING_REQUESTS,
+    &resources::STORAGE_CLASSES,
+    &resources::CLUSTER_ROLES,
 ];
-
-fn resource(group: &str, plural: &str) -> &'static Resource {
-    resources::by_group_resource(group, plural).unwrap_or(&resources::RESOURCES[0])
-}
 
 /// The applet `kube-controller-manager`.
 pub fn run_controller_manager(args: Vec<OsString>) -> ExitCode {
@@ -222,7 +218,7 @@ async fn manage(flags: Flags) -> Result<(), String> {
     }
     let stores: Vec<Arc<Store>> = STORES
         .iter()
-        .map(|(group, plural)| Store::new(resource(group, plural), ""))
+        .map(|resource| Store::new(resource, ""))
         .collect();
     let shared = Arc::new(Shared {
         events: Recorder::start(client.clone(), "controllermanager"),

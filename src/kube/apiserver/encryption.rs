@@ -334,13 +334,16 @@ fn prefixes_of(name: &str) -> Option<Vec<String>> {
         return None;
     }
     let (plural, group) = name.split_once('.').unwrap_or((name, ""));
-    let mut found: Vec<String> = resources::RESOURCES
+    let mut found: Vec<String> = resources::Registry::builtin()
         .iter()
-        .filter(|one| !one.prefix.is_empty() && one.group == group)
+        .filter(|one| one.stored() && one.group == group)
         .filter(|one| plural == "*" || one.plural == plural)
         .map(|one| one.key_prefix(""))
         .collect();
-    if found.is_empty() {
+    // Kinds that are registered later are stored under their group.
+    if plural == "*" && group.contains('.') {
+        found.push(format!("/registry/{group}/"));
+    } else if found.is_empty() {
         found.push(format!("/registry/{group}/{plural}/"));
     }
     Some(found)

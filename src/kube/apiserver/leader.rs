@@ -25,9 +25,7 @@ fn host() -> String {
 
 /// One try to get or keep the lease.
 async fn try_hold(client: &Client, name: &str, identity: &str) -> Result<bool, ClientError> {
-    let Some(leases) = resources::by_path("coordination.k8s.io", "v1", "leases") else {
-        return Ok(true);
-    };
+    let leases = &resources::LEASES;
     let time = now_micro();
     let stamp = kube_api::time::rfc3339_micro(time);
     let found = client.get(leases, "kube-system", name).await;

@@ -20,9 +20,9 @@ mod controllers;
 mod dial;
 mod encryption;
 mod etcd;
-mod events;
 mod flags;
 mod health;
+mod kinds;
 mod leader;
 mod log;
 mod protobuf;
@@ -38,6 +38,7 @@ mod tls;
 mod token;
 
 pub use controllers::run_controller_manager;
+pub use kinds::Kinds;
 pub use run::run_apiserver;
 pub use scheduler::run_scheduler;
 

@@ -93,9 +93,7 @@ impl Recorder {
 }
 
 async fn write(client: &Client, seen: &mut HashMap<String, (String, i64)>, record: Record) {
-    let Some(events) = resources::by_path("", "v1", "events") else {
-        return;
-    };
+    let events = &resources::EVENTS;
     let namespace = match text(&record.target, "namespace") {
         "" => "default".to_string(),
         namespace => namespace.to_string(),

@@ -142,7 +142,7 @@ impl Context {
             Shape::Plain => {
                 return Ok(formatted(
                     code,
-                    &present(resource, object),
+                    &resource.to_served(object),
                     self.accept.yaml,
                 ));
             }
@@ -151,8 +151,8 @@ impl Context {
             Shape::Table(version) => {
                 let meta = json!({"resourceVersion": kube_api::object::resource_version(object)});
                 let include = self.query.get("includeObject").unwrap_or("Metadata");
-                let objects = [present(resource, object)];
-                kube_api::table::table(resource, &objects, meta, include, version, now())
+                let objects = [resource.to_served(object)];
+                kube_api::table::table(&resource.printer, &objects, meta, include, version, now())
             }
         };
         Ok(formatted(code, &shown, self.accept.yaml))
@@ -163,24 +163,6 @@ impl Context {
         self.query
             .get("fieldManager")
             .map_or_else(|| self.agent.clone(), str::to_string)
-    }
-}
-
-/// A stored object as the resource's version shows it.
-pub fn present(resource: &Resource, object: &Value) -> Value {
-    match (resource.group, resource.version) {
-        ("events.k8s.io", _) => crate::events::to_events_v1(object),
-        ("autoscaling", "v1") => kube_api::autoscaling::to_v1(object),
-        _ => object.clone(),
-    }
-}
-
-/// An object of the resource's version in the form that is stored; undoes [`present`].
-pub fn kept(resource: &Resource, object: Value) -> Value {
-    match (resource.group, resource.version) {
-        ("events.k8s.io", _) => crate::events::to_core(&object),
-        ("autoscaling", "v1") => kube_api::autoscaling::to_v2(&object),
-        _ => object,
     }
 }
 
@@ -200,7 +182,7 @@ impl Selection {
         let fields = FieldSelector::parse(context.query.get("fieldSelector").unwrap_or(""))
             .map_err(|e| Failure::bad_request(e.to_string()))?;
         fields
-            .check(resource.kind, resource.plural)
+            .check(&resource.selectable_fields)
             .map_err(|e| Failure::bad_request(e.to_string()))?;
         Ok(Selection { labels, fields })
     }

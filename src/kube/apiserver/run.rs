@@ -285,11 +285,8 @@ fn tokens(flags: &Flags) -> Result<Tokens, String> {
 
 /// The check behind a token: namespace, account and (if bound) Pod are still there.
 fn alive(caches: &Arc<Caches>) -> crate::token::Alive {
-    let cache = |plural: &str| {
-        let resource = resources::by_group_resource("", plural).unwrap_or(&resources::RESOURCES[0]);
-        (resource, caches.of(resource))
-    };
-    let (accounts, pods) = (cache("serviceaccounts"), cache("pods"));
+    let [accounts, pods] =
+        [&resources::SERVICE_ACCOUNTS, &resources::PODS].map(|kind| (kind, caches.of(kind)));
     Arc::new(move |claims: &Value| {
         accounts.1.start();
         let bound = &claims["kubernetes.io"];
@@ -368,20 +365,16 @@ fn build(flags: &Flags) -> Result<(App, Fresh<Arc<ServerConfig>>), String> {
         tokens(flags)?.with_alive(alive(&caches)),
         flags.switch("anonymous-auth", true),
     );
-    let of = |group: &str, plural: &str| {
-        caches.of(resources::by_group_resource(group, plural).unwrap_or(&resources::RESOURCES[0]))
-    };
-    let rbac = "rbac.authorization.k8s.io";
     let has = |mode: &str| modes.iter().any(|m| m == mode);
     let authorizer = Authorizer {
         always: modes.is_empty() || has("AlwaysAllow"),
         node: has("Node"),
         rbac: has("RBAC"),
-        cluster_roles: of(rbac, "clusterroles"),
-        cluster_bindings: of(rbac, "clusterrolebindings"),
-        roles: of(rbac, "roles"),
-        bindings: of(rbac, "rolebindings"),
-        pods: of("", "pods"),
+        cluster_roles: caches.of(&resources::CLUSTER_ROLES),
+        cluster_bindings: caches.of(&resources::CLUSTER_ROLE_BINDINGS),
+        roles: caches.of(&resources::ROLES),
+        bindings: caches.of(&resources::ROLE_BINDINGS),
+        pods: caches.of(&resources::PODS),
     };
     let server = certificates::server(flags)?;
     let kubelet_tls = certificates::client(
@@ -393,6 +386,7 @@ fn build(flags: &Flags) -> Result<(App, Fresh<Arc<ServerConfig>>), String> {
     )?;
     let app = App::new(
         settings,
+        crate::kinds::Kinds::default(),
         etcd,
         caches,
         authenticator,
@@ -418,6 +412,7 @@ async fn serve(flags: Flags) -> Result<(), String> {
         .await
         .map_err(|e| format!("failed to create listener: failed to listen on {address}: {e}"))?;
     fill_caches(&app).await;
+    tokio::spawn(Arc::clone(&app).drop_unused_caches());
     log::info(&format!("Serving securely on {address}"));
     let hook = Arc::clone(&app);
     tokio::spawn(async move {
@@ -455,17 +450,15 @@ async fn serve(flags: Flags) -> Result<(), String> {
 /// Fills the caches that users and their rights are judged by, lest the first requests be
 /// refused. Without etcd it gives up soon: then there are other answers to give.
 async fn fill_caches(app: &App) {
-    let rbac = [
-        "clusterroles",
-        "clusterrolebindings",
-        "roles",
-        "rolebindings",
+    let kinds = [
+        &resources::CLUSTER_ROLES,
+        &resources::CLUSTER_ROLE_BINDINGS,
+        &resources::ROLES,
+        &resources::ROLE_BINDINGS,
+        &resources::SERVICE_ACCOUNTS,
+        &resources::PODS,
     ];
-    let rbac = rbac.map(|plural| ("rbac.authorization.k8s.io", plural));
-    let core = ["serviceaccounts", "pods"].map(|plural| ("", plural));
-    let all = rbac.iter().chain(&core);
-    let caches = all.filter_map(|(group, plural)| resources::by_group_resource(group, plural));
-    let filled = caches.map(|resource| {
+    let filled = kinds.map(|resource| {
         let cache = app.cache(resource);
         async move { cache.wait(0, Duration::from_secs(3)).await }
     });

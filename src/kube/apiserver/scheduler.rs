@@ -81,14 +81,13 @@ async fn schedule(flags: Flags) -> std::result::Result<(), String> {
             () = crate::terminated() => return Ok(()),
         }
     }
-    let resource =
-        |plural: &str| resources::by_group_resource("", plural).unwrap_or(&resources::RESOURCES[0]);
+
     let scheduler = Arc::new(Scheduler {
         events: Recorder::start(client.clone(), NAME),
         client,
-        pods: Store::new(resource("pods"), ""),
-        nodes: Store::new(resource("nodes"), ""),
-        claims: Store::new(resource("persistentvolumeclaims"), ""),
+        pods: Store::new(&resources::PODS, ""),
+        nodes: Store::new(&resources::NODES, ""),
+        claims: Store::new(&resources::PERSISTENT_VOLUME_CLAIMS, ""),
         assumed: Mutex::new(HashMap::new()),
         queue: Queue::new(),
     });

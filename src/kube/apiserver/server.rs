@@ -256,7 +256,7 @@ async fn plain_path(context: &Context, headers: &HeaderMap, method: &Method, pat
     match path.trim_matches('/').split('/').next() {
         Some("healthz" | "livez" | "readyz") => health::health(context, path).await,
         Some("version") => Ok(health::version()),
-        Some("openapi") => openapi::openapi(headers, path),
+        Some("openapi") => openapi::openapi(&context.app.kinds.current(), headers, path),
         Some("metrics") => Ok(rest::text(200, rest::metrics::metrics(context).await)),
         _ => Ok(rest::text(404, "404 page not found\n")),
     }
@@ -282,7 +282,9 @@ async fn read_body(request: Request<Incoming>) -> Result<Bytes, Failure> {
 
 async fn dispatch(context: &Context, request: Request<Incoming>) -> Answer {
     let info = &context.info;
-    let resource = resources::by_path(&info.group, &info.version, &info.resource)
+    let registry = context.app.kinds.current();
+    let resource = registry
+        .by_path(&info.group, &info.version, &info.resource)
         .ok_or_else(Failure::no_such_path)?;
     // Connections to containers have parameters of their own.
     if !matches!(
@@ -294,14 +296,10 @@ async fn dispatch(context: &Context, request: Request<Incoming>) -> Answer {
     if !info.subresource.is_empty() {
         return subresource(context, resource, request).await;
     }
-    let allowed = resource.verbs.contains(&info.verb.as_str());
-    if !allowed {
-        if resource.plural == "componentstatuses" && info.verb == "watch" {
-            return Err(Failure::method_not_allowed());
-        }
+    if !resource.supports(&info.verb) {
         return Err(Failure::method_not_allowed());
     }
-    if resource.plural == "componentstatuses" {
+    if resource.is(&resources::COMPONENT_STATUSES) {
         return component_statuses(context, resource).await;
     }
     // A namespaced object is only reached through its namespace.
@@ -318,12 +316,12 @@ async fn dispatch(context: &Context, request: Request<Incoming>) -> Answer {
             if !info.name.is_empty() && resource.stored() {
                 return Err(Failure::method_not_allowed());
             }
-            match resource.kind {
-                "Binding" => {
+            match resource {
+                _ if resource.is(&resources::BINDINGS) => {
                     let binding = create::parse(context, &bytes)?;
                     let mut inner = pods_context(context, kube_api::object::name(&binding));
                     inner.info.subresource = "binding".to_string();
-                    subresources::bind(&inner, pods(), &bytes).await
+                    subresources::bind(&inner, &resources::PODS, &bytes).await
                 }
                 _ if !resource.stored() => reviews::review(context, resource, &bytes).await,
                 _ => create::create(context, resource, &bytes).await,
@@ -337,10 +335,6 @@ async fn dispatch(context: &Context, request: Request<Incoming>) -> Answer {
         }
         _ => Err(Failure::method_not_allowed()),
     }
-}
-
-fn pods() -> &'static Resource {
-    resources::by_path("", "v1", "pods").unwrap_or(&resources::RESOURCES[0])
 }
 
 fn pods_context(context: &Context, name: &str) -> Context {
@@ -358,13 +352,9 @@ fn pods_context(context: &Context, name: &str) -> Context {
     }
 }
 
-async fn subresource(
-    context: &Context,
-    resource: &'static Resource,
-    request: Request<Incoming>,
-) -> Answer {
+async fn subresource(context: &Context, resource: &Resource, request: Request<Incoming>) -> Answer {
     let info = &context.info;
-    if !resource.subresources.contains(&info.subresource.as_str()) {
+    if !resource.has_subresource(info.subresource.as_str()) {
         return Err(Failure::no_such_path());
     }
     let method = request.method().clone();
@@ -401,7 +391,7 @@ async fn subresource(
     }
 }
 
-async fn component_statuses(context: &Context, resource: &'static Resource) -> Answer {
+async fn component_statuses(context: &Context, resource: &Resource) -> Answer {
     let etcd = context
         .app
         .etcd
@@ -431,7 +421,14 @@ async fn component_statuses(context: &Context, resource: &'static Resource) -> A
     let mut response = match &context.accept.shape {
         Shape::Table(version) => rest::formatted(
             200,
-            &kube_api::table::table(resource, &items, json!({}), "Metadata", version, now()),
+            &kube_api::table::table(
+                &resource.printer,
+                &items,
+                json!({}),
+                "Metadata",
+                version,
+                now(),
+            ),
             false,
         ),
         _ => rest::formatted(

@@ -20,12 +20,16 @@ pub struct Failure {
 }
 
 fn details(resource: &Resource, name: &str) -> Value {
-    let mut details = json!({"kind": resource.plural});
+    kind_details(&resource.group, &resource.plural, name)
+}
+
+fn kind_details(group: &str, kind: &str, name: &str) -> Value {
+    let mut details = json!({"kind": kind});
     if !name.is_empty() {
         details["name"] = json!(name);
     }
-    if !resource.group.is_empty() {
-        details["group"] = json!(resource.group);
+    if !group.is_empty() {
+        details["group"] = json!(group);
     }
     details
 }
@@ -120,23 +124,26 @@ impl Failure {
         Failure::new(401, "Unauthorized", "Unauthorized")
     }
     /// 422 with one cause for each wrong field.
-    pub fn invalid(resource: &Resource, kind: &str, name: &str, errors: &[FieldError]) -> Failure {
+    pub fn invalid(resource: &Resource, name: &str, errors: &[FieldError]) -> Failure {
+        Failure::invalid_kind(&resource.group, &resource.kind, name, errors)
+    }
+    /// 422 for something that is not a resource, such as options or a `Scale`.
+    pub fn invalid_kind(group: &str, kind: &str, name: &str, errors: &[FieldError]) -> Failure {
         let texts: Vec<String> = errors.iter().map(ToString::to_string).collect();
         let text = match texts.as_slice() {
             [one] => one.clone(),
             all => format!("[{}]", all.join(", ")),
         };
-        let qualified = if resource.group.is_empty() {
+        let qualified = if group.is_empty() {
             kind.to_string()
         } else {
-            format!("{kind}.{}", resource.group)
+            format!("{kind}.{group}")
         };
         let causes: Vec<Value> = errors
             .iter()
             .map(|e| json!({"reason": e.reason, "message": e.message, "field": e.field}))
             .collect();
-        let mut details = details(resource, name);
-        details["kind"] = json!(kind);
+        let mut details = kind_details(group, kind, name);
         details["causes"] = Value::Array(causes);
         Failure {
             code: 422,

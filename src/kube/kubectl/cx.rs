@@ -5,6 +5,7 @@ use crate::error::{Outcome, fail};
 use crate::files;
 use crate::flags::Flags;
 use kube_api::kubeconfig::{self, Chosen, Overrides};
+use kube_api::resources::Registry;
 use serde_json::Value;
 use std::cell::OnceCell;
 use std::io::Write as _;
@@ -17,6 +18,8 @@ pub struct Cx {
     pub flags: Flags,
     client: OnceCell<Client>,
     chosen: OnceCell<Chosen>,
+    /// The server's kinds, once `mapping::discover` has asked for them.
+    pub discovered: OnceCell<Registry>,
 }
 
 impl Cx {
@@ -27,6 +30,7 @@ impl Cx {
             flags,
             client: OnceCell::new(),
             chosen: OnceCell::new(),
+            discovered: OnceCell::new(),
         }
     }
 

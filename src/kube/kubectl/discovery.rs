@@ -7,9 +7,10 @@
 use crate::cx::Cx;
 use crate::error::{Error, Outcome};
 use crate::files::write_whole;
-use crate::mapping::{self, Res};
+use crate::mapping;
 use crate::print::klog;
 use kube_api::gofmt::quote;
+use kube_api::resources::{Registry, discovery};
 use serde_json::{Value, json};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -42,7 +43,7 @@ pub async fn ask(cx: &Cx, tries: usize) -> Outcome {
     for _ in 0..tries {
         match mapping::discover(cx).await {
             Ok(all) => {
-                let groups = kube_api::gofmt::json_compact(&groups(&all));
+                let groups = kube_api::gofmt::json_compact(&groups(all));
                 // Without the cache the next command asks again: nothing is lost.
                 let _ = write_whole(&file, groups.as_bytes());
                 return Ok(());
@@ -75,21 +76,11 @@ fn cache(cx: &Cx) -> Outcome<PathBuf> {
 }
 
 /// The groups with their versions, in the server's order.
-fn groups(all: &[Res]) -> Value {
-    let mut groups: Vec<(&str, Vec<Value>)> = Vec::new();
-    for res in all {
-        let version = json!({"groupVersion": res.api_version(), "version": res.version});
-        match groups.iter_mut().find(|(name, _)| *name == res.group) {
-            Some((_, versions)) if versions.contains(&version) => {}
-            Some((_, versions)) => versions.push(version),
-            None => groups.push((res.group, vec![version])),
-        }
-    }
-    let groups: Vec<Value> = groups
-        .into_iter()
-        .map(|(name, versions)| {
-            json!({"name": name, "preferredVersion": versions[0], "versions": versions})
-        })
+fn groups(all: &Registry) -> Value {
+    let groups: Vec<Value> = all
+        .groups()
+        .iter()
+        .map(|(name, versions)| discovery::group(name, versions))
         .collect();
     json!({"apiVersion": "v1", "groups": groups, "kind": "APIGroupList"})
 }

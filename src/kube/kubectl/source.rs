@@ -44,7 +44,7 @@ impl Item {
 
     /// `deployment.apps/name`
     pub fn display(&self) -> String {
-        mapping::display(self.res, &self.name)
+        mapping::display(&self.res, &self.name)
     }
 }
 
@@ -135,7 +135,7 @@ async fn expand(cx: &Cx, document: Value, source: &str, items: &mut Vec<Item>) -
             ));
         }
         let res = mapping::by_kind(cx, &object, source).await?;
-        items.push(settle(cx, res, object, source)?);
+        items.push(settle(cx, &res, object, source)?);
     }
     Ok(())
 }
@@ -144,7 +144,7 @@ async fn expand(cx: &Cx, document: Value, source: &str, items: &mut Vec<Item>) -
 ///
 /// # Errors
 /// The object's namespace contradicts `--namespace`.
-pub fn settle(cx: &Cx, res: Res, mut object: Value, source: &str) -> Outcome<Item> {
+pub fn settle(cx: &Cx, res: &Res, mut object: Value, source: &str) -> Outcome<Item> {
     let mut namespace = String::new();
     let local = cx.flags.has("local") && cx.bool("local");
     if local {
@@ -172,7 +172,7 @@ pub fn settle(cx: &Cx, res: Res, mut object: Value, source: &str) -> Outcome<Ite
     }
     let name = text(&object, "metadata.name").to_owned();
     Ok(Item {
-        res,
+        res: res.clone(),
         namespace,
         name,
         object,
@@ -205,8 +205,8 @@ pub async fn from_args(cx: &Cx, args: &[String]) -> Outcome<Selection> {
         };
         discovery::ensure(cx, 4 + categories).await?;
     }
-    let item = |res: Res, name: &str| Item {
-        res,
+    let item = |res: &Res, name: &str| Item {
+        res: res.clone(),
         namespace: if res.namespaced {
             namespace.clone()
         } else {
@@ -227,7 +227,7 @@ pub async fn from_args(cx: &Cx, args: &[String]) -> Outcome<Selection> {
                     );
                 }
                 [kind, name] if !kind.is_empty() && !name.is_empty() => {
-                    items.push(item(mapping::by_name(cx, kind).await?, name));
+                    items.push(item(&mapping::by_name(cx, kind).await?, name));
                 }
                 [..] if parts.len() > 2 => {
                     return fail(
@@ -259,7 +259,7 @@ pub async fn from_args(cx: &Cx, args: &[String]) -> Outcome<Selection> {
     }
     let mut items = Vec::new();
     for res in kinds {
-        items.extend(names.iter().map(|name| item(res, name)));
+        items.extend(names.iter().map(|name| item(&res, name)));
     }
     Ok(Selection::Named(items))
 }
@@ -268,7 +268,7 @@ pub async fn from_args(cx: &Cx, args: &[String]) -> Outcome<Selection> {
 ///
 /// # Errors
 /// The server's.
-pub async fn list(cx: &Cx, res: Res, all_namespaces: bool) -> Outcome<Vec<Item>> {
+pub async fn list(cx: &Cx, res: &Res, all_namespaces: bool) -> Outcome<Vec<Item>> {
     let selector = |flag: &str| match cx.flags.has(flag) {
         true => cx.text(flag),
         false => "",
@@ -283,7 +283,7 @@ pub async fn list(cx: &Cx, res: Res, all_namespaces: bool) -> Outcome<Vec<Item>>
 /// The server's.
 pub async fn list_by(
     cx: &Cx,
-    res: Res,
+    res: &Res,
     all_namespaces: bool,
     fields: &str,
     labels: &str,
@@ -303,7 +303,7 @@ pub async fn list_by(
 /// The server's.
 pub async fn list_in(
     cx: &Cx,
-    res: Res,
+    res: &Res,
     namespace: &str,
     fields: &str,
     labels: &str,
@@ -330,7 +330,7 @@ pub async fn list_in(
 }
 
 /// A list that the server does not make, in kubectl's words.
-pub fn not_listed(e: Error, res: Res, fields: &str, labels: &str) -> Error {
+pub fn not_listed(e: Error, res: &Res, fields: &str, labels: &str) -> Error {
     match e {
         Error::Status(mut status)
             if matches!(text(&status, "reason"), "BadRequest" | "NotFound") =>
@@ -353,14 +353,15 @@ pub fn not_listed(e: Error, res: Res, fields: &str, labels: &str) -> Error {
 }
 
 /// An object from a list, which lacks the kind that single objects have.
-pub fn fetched(res: Res, mut object: Value) -> Item {
+pub fn fetched(res: &Res, mut object: Value) -> Item {
     if let Some(map) = object.as_object_mut() {
         map.entry("apiVersion")
             .or_insert_with(|| Value::from(res.api_version()));
-        map.entry("kind").or_insert_with(|| Value::from(res.kind));
+        map.entry("kind")
+            .or_insert_with(|| Value::from(res.kind.as_str()));
     }
     Item {
-        res,
+        res: res.clone(),
         namespace: text(&object, "metadata.namespace").to_owned(),
         name: text(&object, "metadata.name").to_owned(),
         object,
@@ -417,7 +418,7 @@ pub async fn resolve(cx: &Cx, args: &[String], wanted: Wanted) -> Outcome<(Vec<I
             Selection::Named(named) => items = named,
             Selection::Kinds(kinds) if wanted.by_selector && (selector || all) => {
                 for res in kinds {
-                    match list(cx, res, everywhere).await {
+                    match list(cx, &res, everywhere).await {
                         Ok(found) => items.extend(found),
                         Err(e) => errors.push(e),
                     }

@@ -1,6 +1,6 @@
 //! Names in a lab's file that Kubernetes has to know: kinds, resources, verbs, conditions.
 
-use kube_api::resources::{RESOURCES, by_name};
+use kube_api::resources::Registry;
 
 use crate::{
     diagnostic::nearest,
@@ -73,12 +73,8 @@ pub fn check_object(reader: &mut Reader, fields: &Fields<'_>, key: &str, referen
         );
         return;
     };
-    if by_name(kind).is_none() {
-        let known = RESOURCES.iter().flat_map(|one| {
-            [one.singular, one.plural]
-                .into_iter()
-                .chain(one.short_names.iter().copied())
-        });
+    if Registry::builtin().by_name(kind).is_none() {
+        let known = Registry::builtin().iter().flat_map(|one| one.names());
         let known: Vec<&str> = known.collect();
         reader.diagnostics.add(
             "lab::kind",
@@ -111,8 +107,11 @@ pub fn check_ready(reader: &mut Reader, fields: &Fields<'_>, reference: &str, re
             .add("lab::object", fields.span_of("ready"), message, label);
         return;
     }
-    let kind = reference.split('/').next().and_then(by_name);
-    if let Some(kind) = kind.filter(|one| !HAVE_READY.contains(&one.kind)) {
+    let kind = reference
+        .split('/')
+        .next()
+        .and_then(|kind| Registry::builtin().by_name(kind));
+    if let Some(kind) = kind.filter(|one| !HAVE_READY.contains(&one.kind.as_str())) {
         reader.diagnostics.add(
             "lab::object",
             fields.span_of("ready"),
@@ -155,14 +154,17 @@ pub fn check_access(reader: &mut Reader, fields: &Fields<'_>, verb: &str, resour
         );
     }
     let plural = resource.split(['.', '/']).next().unwrap_or_default();
-    let is_known = plural == "*" || RESOURCES.iter().any(|one| one.plural == plural);
+    let is_known = plural == "*" || Registry::builtin().iter().any(|one| one.plural == plural);
     if is_known || plural.is_empty() {
         return;
     }
-    let label = match by_name(plural) {
+    let label = match Registry::builtin().by_name(plural) {
         Some(one) => format!("expected the plural, `{}`", one.plural),
         None => {
-            let known: Vec<&str> = RESOURCES.iter().map(|one| one.plural).collect();
+            let known: Vec<&str> = Registry::builtin()
+                .iter()
+                .map(|one| one.plural.as_str())
+                .collect();
             meant(
                 plural,
                 &known,

@@ -1,30 +1,23 @@
-//! Defaults of what configures others: autoscalers, classes, drivers, webhooks, flow
+//! Defaults of what configures others: classes, drivers, webhooks, flow
 //! control. (`pkg/apis/*/v1/defaults.go`, 1.37.)
 
 use serde_json::{Value, json};
 
 use super::items;
 use crate::object::{at, remove, set, set_default, text};
-use crate::resources::Resource;
 
-/// Fills in the defaults of these kinds; others stay as they are.
-pub(super) fn apply(resource: &Resource, object: &mut Value) {
-    match (resource.group, resource.plural) {
-        ("autoscaling", _) => autoscaler(object),
-        ("networking.k8s.io", "ingressclasses") if at(object, "spec.parameters").is_object() => {
-            set_default(object, "spec.parameters.scope", json!("Cluster"));
-        }
-        ("storage.k8s.io", "csidrivers") => driver(object),
-        ("admissionregistration.k8s.io", plural) => {
-            let mutating = plural.starts_with("mutating");
-            items(object, "webhooks").for_each(|hook| webhook(hook, mutating));
-        }
-        ("flowcontrol.apiserver.k8s.io", "flowschemas") => {
-            set_default(object, "spec.matchingPrecedence", json!(1000));
-        }
-        ("flowcontrol.apiserver.k8s.io", _) => level(object),
-        _ => {}
+pub(crate) fn ingress_class(object: &mut Value) {
+    if at(object, "spec.parameters").is_object() {
+        set_default(object, "spec.parameters.scope", json!("Cluster"));
     }
+}
+
+pub(crate) fn webhooks(object: &mut Value, mutating: bool) {
+    items(object, "webhooks").for_each(|hook| webhook(hook, mutating));
+}
+
+pub(crate) fn flow_schema(object: &mut Value) {
+    set_default(object, "spec.matchingPrecedence", json!(1000));
 }
 
 /// What a claim is filled from is said twice; the older field, alone, holds only claims
@@ -52,31 +45,7 @@ fn fill(object: &mut Value, fields: &[(&str, Value)]) {
     }
 }
 
-fn autoscaler(object: &mut Value) {
-    let cpu = json!([{"type": "Resource", "resource": {"name": "cpu",
-        "target": {"type": "Utilization", "averageUtilization": 80}}}]);
-    fill(
-        object,
-        &[("spec.minReplicas", json!(1)), ("spec.metrics", cpu)],
-    );
-    if !at(object, "spec.behavior").is_object() {
-        return;
-    }
-    let all = json!({"type": "Percent", "value": 100, "periodSeconds": 15});
-    let four = json!({"type": "Pods", "value": 4, "periodSeconds": 15});
-    fill(
-        object,
-        &[
-            ("spec.behavior.scaleUp.stabilizationWindowSeconds", json!(0)),
-            ("spec.behavior.scaleUp.selectPolicy", json!("Max")),
-            ("spec.behavior.scaleUp.policies", json!([four, all])),
-            ("spec.behavior.scaleDown.selectPolicy", json!("Max")),
-            ("spec.behavior.scaleDown.policies", json!([all])),
-        ],
-    );
-}
-
-fn driver(object: &mut Value) {
+pub(crate) fn driver(object: &mut Value) {
     fill(
         object,
         &[
@@ -114,7 +83,7 @@ fn webhook(hook: &mut Value, mutating: bool) {
 }
 
 /// The shares and queues of a priority level.
-fn level(object: &mut Value) {
+pub(crate) fn level(object: &mut Value) {
     for (kind, shares) in [("exempt", 0), ("limited", 30)] {
         let path = format!("spec.{kind}");
         if at(object, &path).is_object() {

@@ -112,7 +112,7 @@ fn field(
 
 fn inner(kind: Option<&Type>) -> Option<std::sync::Arc<Struct>> {
     match kind? {
-        Type::Struct(name) => schema::by_name(name),
+        Type::Struct(nested) => Some(nested.clone()),
         Type::List(item) => inner(Some(item)),
         _ => None,
     }

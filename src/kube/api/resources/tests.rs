@@ -1,4 +1,11 @@
+use serde_json::json;
+
 use super::*;
+use crate::table::Column;
+
+fn by_name(name: &str) -> Option<&Resource> {
+    Registry::builtin().by_name(name).map(AsRef::as_ref)
+}
 
 #[test]
 fn names_resolve_as_people_type_them() {
@@ -10,15 +17,27 @@ fn names_resolve_as_people_type_them() {
         ("no", "nodes"),
         ("ev", "events"),
     ] {
-        assert_eq!(by_name(typed).map(|r| r.plural), Some(plural), "{typed}");
+        assert_eq!(
+            by_name(typed).map(|r| r.plural.as_str()),
+            Some(plural),
+            "{typed}"
+        );
     }
-    assert_eq!(by_name("ev").map(|r| r.group), Some(""));
+    assert_eq!(by_name("ev").map(|r| r.group.as_str()), Some(""));
     assert_eq!(
-        by_name("events.events.k8s.io").map(|r| r.group),
+        by_name("events.events.k8s.io").map(|r| r.group.as_str()),
         Some("events.k8s.io")
     );
-    assert!(by_name("widgets").is_none());
-    assert!(by_name("pods.apps").is_none());
+    for typo in [
+        "",
+        "widgets",
+        "podz",
+        "pods.apps",
+        "deploy.v2.apps",
+        "deploy.v1apps",
+    ] {
+        assert_eq!(by_name(typo), None, "{typo}");
+    }
 }
 
 #[test]
@@ -36,4 +55,125 @@ fn keys_are_where_the_real_server_puts_them() {
         key("ing", "a", "b").as_deref(),
         Some("/registry/ingress/a/b")
     );
+}
+
+fn custom(api_version: &str, kind: &str, plural: &str) -> Resource {
+    Resource::custom(api_version, kind, plural, json!({"type": "object"}))
+}
+
+#[test]
+fn builtin_kinds_are_consistent() {
+    let all = Registry::builtin().iter().as_slice();
+    for (index, resource) in all.iter().enumerate() {
+        assert_eq!(resource.printer.problem(), None, "{resource:?}");
+        for earlier in &all[..index] {
+            assert_eq!(registry::conflict(resource, earlier), None, "{resource:?}");
+        }
+    }
+}
+
+#[test]
+fn kinds_are_registered_and_removed() {
+    let mut registry = Registry::builtin().clone();
+    let [v2, v1] = ["a.io/v2", "a.io/v1"].map(|version| {
+        registry
+            .register(custom(version, "Service", "services"))
+            .unwrap()
+    });
+    assert_eq!(registry.by_name("services"), Some(&*SERVICES));
+    assert_eq!(registry.by_name("services.a.io"), Some(&v2));
+    assert_eq!(v1.key("ns", "x"), "/registry/a.io/services/ns/x");
+    assert_eq!(
+        registry.stored().len(),
+        Registry::builtin().stored().len() + 1
+    );
+    assert_eq!(
+        v1.to_served(&json!({"apiVersion": "a.io/v2"}))["apiVersion"],
+        "a.io/v1"
+    );
+
+    assert!(registry.remove(&v2));
+    assert_eq!(registry.by_name("services.a.io"), Some(&v1));
+    assert!(!registry.remove(&v2));
+    assert!(!registry.remove(&SERVICES));
+}
+
+#[test]
+fn malformed_and_conflicting_kinds_are_rejected() {
+    let mut registry = Registry::builtin().clone();
+    registry.register(custom("a.io/v1", "Cat", "cats")).unwrap();
+    let (dogs, size) = (
+        || custom("a.io/v1", "Dog", "dogs"),
+        || Column::new("Size", "integer"),
+    );
+    for (resource, reason) in [
+        (custom("a.io/v1", "Cat", "cats"), "already registered"),
+        (custom("a.io/v2", "Dog", "cats"), "differs from version v1"),
+        (custom("apps/v2", "Deployment", "deployments"), "differs"),
+        (dogs().short(&["cat"]), "already used by cats.a.io"),
+        (
+            custom("secrets/v1", "Dog", "default"),
+            "overlap with secrets",
+        ),
+        (custom("a.io/v1", "Dog", "../dogs"), "invalid name"),
+        (custom("v1", "Dog", "dogs"), "invalid name"),
+        (dogs().columns(&[size()]), "no path"),
+        (dogs().columns(&[size().at(".a[")]), "column \"Size\""),
+    ] {
+        let error = registry.register(resource).expect_err(reason).to_string();
+        assert!(error.contains(reason), "{error}");
+    }
+}
+
+#[test]
+fn a_custom_schema_prunes_and_checks_types() {
+    let schema = json!({"properties": {
+        "spec": {"properties": {"size": {"type": "integer"}}},
+        "free": {"properties": {}, "x-kubernetes-preserve-unknown-fields": true}}});
+    let cats = Resource::custom("a.io/v1", "Cat", "cats", schema);
+    let mut cat = json!({"metadata": {"nam": "a"}, "spec": {"size": 1, "x": 1}, "free": {"x": 1}});
+    assert_eq!(cats.decode(&mut cat).unwrap(), ["metadata.nam", "spec.x"]);
+    assert!(cats.decode(&mut json!({"spec": {"size": "big"}})).is_err());
+}
+
+#[test]
+fn a_recursive_schema_can_be_read() {
+    use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::JSONSchemaProps;
+    assert!(
+        Schema::of::<JSONSchemaProps>()
+            .root()
+            .fields
+            .contains_key("not")
+    );
+}
+
+#[test]
+fn both_forms_of_discovery_round_trip() {
+    let served = Registry::builtin();
+    let (mut aggregated, mut legacy) = (Registry::default(), Registry::default());
+    for (group, versions) in served.groups() {
+        let item = discovery::aggregated_group(served, group, &versions);
+        discovery::read_aggregated(&mut aggregated, &json!({"items": [item]}));
+        for version in versions {
+            let list = discovery::resource_list(served, group, version).unwrap();
+            discovery::read_resource_list(&mut legacy, &join_api_version(group, version), &list);
+        }
+    }
+    let summary = |registry: &Registry| -> Vec<Value> {
+        let rows = registry.iter().map(|r| {
+            let names: Vec<_> = r.names().collect();
+            let subresources: Vec<_> = r.subresources.iter().map(|sub| &sub.name).collect();
+            json!([
+                r.path("ns", ""),
+                r.kind,
+                names,
+                r.categories,
+                r.verbs,
+                subresources
+            ])
+        });
+        rows.collect()
+    };
+    assert_eq!(summary(&aggregated), summary(served));
+    assert_eq!(summary(&legacy), summary(served));
 }

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::or_none;
+use super::{age, or_none};
 use crate::object::{at, condition_true, flag, int, list, text};
 
 fn signal_or_exit(state: &Value) -> String {
@@ -136,7 +136,7 @@ fn running(pod: &Value, sum: &mut Summary) {
 }
 
 /// The cells after the name.
-pub(super) fn cells(pod: &Value, age: Value, now: i64) -> Vec<Value> {
+pub(crate) fn cells(pod: &Value, now: i64) -> Vec<Value> {
     let sum = summarize(pod);
     let restarts = match sum.last_restart {
         Some(then) if sum.restarts != 0 => format!(
@@ -164,7 +164,7 @@ pub(super) fn cells(pod: &Value, age: Value, now: i64) -> Vec<Value> {
         json!(format!("{}/{}", sum.ready, sum.total)),
         json!(sum.reason),
         json!(restarts),
-        age,
+        age(pod, now),
         or_none(ip),
         or_none(text(pod, "spec.nodeName")),
         or_none(text(pod, "status.nominatedNodeName")),
@@ -173,7 +173,7 @@ pub(super) fn cells(pod: &Value, age: Value, now: i64) -> Vec<Value> {
 }
 
 /// The row conditions: finished Pods are marked as completed.
-pub(super) fn row_conditions(pod: &Value) -> Vec<Value> {
+pub(crate) fn row_conditions(pod: &Value) -> Vec<Value> {
     match text(pod, "status.phase") {
         phase @ ("Succeeded" | "Failed") => {
             let message = if phase == "Succeeded" {

@@ -2,148 +2,11 @@
 
 use serde_json::{Value, json};
 
-use super::{containers, format_labels, format_selector, number, or_none, scaler};
+use super::{age, format_labels, format_selector, number, or_none};
 use crate::object::{at, condition, flag, int, list, map, text};
-use crate::resources::Resource;
-
-fn age_of(object: &Value, path: &str, now: i64) -> Value {
-    json!(crate::time::age(text(object, path), now))
-}
-
-/// Containers, images and selector of a workload: the wide columns.
-fn images(object: &Value, template: &str, selector: Option<String>) -> Vec<Value> {
-    let (names, images) = containers(at(object, template));
-    let mut cells = vec![json!(names), json!(images)];
-    cells.extend(selector.map(|selector| json!(selector)));
-    cells
-}
-
-/// Rows of the group `apps` (and, as ReplicaSets, of replication controllers).
-pub(super) fn apps(plural: &str, object: &Value, age: Value) -> Vec<Value> {
-    let selector = at(object, "spec.selector");
-    let shown =
-        if selector.get("matchLabels").is_some() || selector.get("matchExpressions").is_some() {
-            format_selector(selector)
-        } else {
-            format_labels(selector)
-        };
-    let wide = |selector: Option<String>| images(object, "spec.template.spec", selector);
-    let mut cells = match plural {
-        "deployments" => vec![
-            json!(format!(
-                "{}/{}",
-                int(object, "status.readyReplicas").unwrap_or(0),
-                int(object, "spec.replicas").unwrap_or(0)
-            )),
-            number(object, "status.updatedReplicas"),
-            number(object, "status.availableReplicas"),
-            age,
-        ],
-        "replicasets" => vec![
-            number(object, "spec.replicas"),
-            number(object, "status.replicas"),
-            number(object, "status.readyReplicas"),
-            age,
-        ],
-        "daemonsets" => vec![
-            number(object, "status.desiredNumberScheduled"),
-            number(object, "status.currentNumberScheduled"),
-            number(object, "status.numberReady"),
-            number(object, "status.updatedNumberScheduled"),
-            number(object, "status.numberAvailable"),
-            json!(format_labels(at(object, "spec.template.spec.nodeSelector"))),
-            age,
-        ],
-        "statefulsets" => {
-            let ready = format!(
-                "{}/{}",
-                int(object, "status.readyReplicas").unwrap_or(0),
-                int(object, "spec.replicas").unwrap_or(0)
-            );
-            let mut cells = vec![json!(ready), age];
-            cells.extend(wide(None));
-            return cells;
-        }
-        _ => {
-            let owner = crate::object::controller_of(object).map_or("<none>".to_string(), |o| {
-                let kind = text(o, "kind").to_lowercase();
-                let group = text(o, "apiVersion").split_once('/').map_or("", |(g, _)| g);
-                if group.is_empty() {
-                    format!("{kind}/{}", text(o, "name"))
-                } else {
-                    format!("{kind}.{group}/{}", text(o, "name"))
-                }
-            });
-            return vec![json!(owner), number(object, "revision"), age];
-        }
-    };
-    cells.extend(wide(Some(shown)));
-    cells
-}
-
-/// Rows of Jobs and CronJobs.
-pub(super) fn batch(plural: &str, object: &Value, age: Value, now: i64) -> Vec<Value> {
-    if plural == "cronjobs" {
-        let last = match text(object, "status.lastScheduleTime") {
-            "" => json!("<none>"),
-            time => json!(crate::time::age(time, now)),
-        };
-        let zone = or_none(text(object, "spec.timeZone"));
-        let suspend = if flag(object, "spec.suspend") {
-            "True"
-        } else {
-            "False"
-        };
-        let mut cells = vec![
-            at(object, "spec.schedule").clone(),
-            zone,
-            json!(suspend),
-            json!(list(object, "status.active").len()),
-            last,
-            age,
-        ];
-        let template = "spec.jobTemplate.spec.template.spec";
-        let selector = format_selector(at(object, "spec.jobTemplate.spec.selector"));
-        cells.extend(images(object, template, Some(selector)));
-        return cells;
-    }
-    let done = int(object, "status.succeeded").unwrap_or(0);
-    let completions = match int(object, "spec.completions") {
-        Some(wanted) => format!("{done}/{wanted}"),
-        None => match int(object, "spec.parallelism").unwrap_or(0) {
-            parallel if parallel > 1 => format!("{done}/1 of {parallel}"),
-            _ => format!("{done}/1"),
-        },
-    };
-    let start = crate::time::parse(text(object, "status.startTime"));
-    let end = crate::time::parse(text(object, "status.completionTime"));
-    let duration = start.map_or(String::new(), |start| {
-        crate::time::human_duration(end.unwrap_or(now) - start)
-    });
-    let is = |kind: &str| crate::object::condition_true(object, kind);
-    let status = if is("Complete") {
-        "Complete"
-    } else if is("Failed") {
-        "Failed"
-    } else if crate::object::deleting(object) {
-        "Terminating"
-    } else if is("Suspended") {
-        "Suspended"
-    } else if is("FailureTarget") {
-        "FailureTarget"
-    } else if is("SuccessCriteriaMet") {
-        "SuccessCriteriaMet"
-    } else {
-        "Running"
-    };
-    let mut cells = vec![json!(status), json!(completions), json!(duration), age];
-    let selector = format_selector(at(object, "spec.selector"));
-    cells.extend(images(object, "spec.template.spec", Some(selector)));
-    cells
-}
 
 /// The row of an Event, of either API group.
-pub(super) fn event(object: &Value, now: i64) -> Vec<Value> {
+pub(crate) fn event(object: &Value, now: i64) -> Vec<Value> {
     let first_of = |paths: &[&str]| {
         paths
             .iter()
@@ -203,7 +66,7 @@ pub(super) fn event(object: &Value, now: i64) -> Vec<Value> {
 }
 
 /// The row of a Node.
-pub(super) fn node(object: &Value, age: Value) -> Vec<Value> {
+pub(crate) fn node(object: &Value, now: i64) -> Vec<Value> {
     let mut status: Vec<String> = condition(object, "Ready")
         .map(|ready| match text(ready, "status") {
             "True" => "Ready".to_string(),
@@ -241,7 +104,7 @@ pub(super) fn node(object: &Value, age: Value) -> Vec<Value> {
     vec![
         json!(status.join(",")),
         or_none(&roles.join(",")),
-        age,
+        age(object, now),
         json!(text(object, "status.nodeInfo.kubeletVersion")),
         or_none(address("InternalIP")),
         or_none(address("ExternalIP")),
@@ -252,7 +115,7 @@ pub(super) fn node(object: &Value, age: Value) -> Vec<Value> {
 }
 
 /// The row of a Service.
-pub(super) fn service(object: &Value, age: Value) -> Vec<Value> {
+pub(crate) fn service(object: &Value, now: i64) -> Vec<Value> {
     let kind = text(object, "spec.type");
     let externals: Vec<&str> = list(object, "spec.externalIPs")
         .iter()
@@ -301,7 +164,7 @@ pub(super) fn service(object: &Value, age: Value) -> Vec<Value> {
         or_none(address),
         json!(external),
         or_none(&ports.join(",")),
-        age,
+        age(object, now),
         json!(format_labels(at(object, "spec.selector"))),
     ]
 }
@@ -328,7 +191,7 @@ fn limited(items: &[String], limit: usize) -> String {
     items.join(",")
 }
 
-fn endpoints(object: &Value) -> String {
+pub(crate) fn endpoints(object: &Value, now: i64) -> Vec<Value> {
     let mut all = Vec::new();
     for subset in list(object, "subsets") {
         let ports = list(subset, "ports");
@@ -344,10 +207,10 @@ fn endpoints(object: &Value) -> String {
             );
         }
     }
-    limited(&all, 3)
+    vec![json!(limited(&all, 3)), age(object, now)]
 }
 
-fn slice(object: &Value, age: Value) -> Vec<Value> {
+pub(crate) fn slice(object: &Value, now: i64) -> Vec<Value> {
     let ports: Vec<String> = list(object, "ports")
         .iter()
         .map(|port| match int(port, "port") {
@@ -375,7 +238,7 @@ fn slice(object: &Value, age: Value) -> Vec<Value> {
         at(object, "addressType").clone(),
         json!(ports),
         json!(addresses),
-        age,
+        age(object, now),
     ]
 }
 
@@ -391,7 +254,7 @@ fn access_modes(modes: &[Value]) -> String {
     modes.join(",")
 }
 
-fn binding(object: &Value, age: Value) -> Vec<Value> {
+pub(crate) fn binding(object: &Value, now: i64) -> Vec<Value> {
     let role = format!(
         "{}/{}",
         text(object, "roleRef.kind"),
@@ -410,14 +273,14 @@ fn binding(object: &Value, age: Value) -> Vec<Value> {
     };
     vec![
         json!(role),
-        age,
+        age(object, now),
         subjects("User"),
         subjects("Group"),
         subjects("ServiceAccount"),
     ]
 }
 
-fn volume(object: &Value, age: Value) -> Vec<Value> {
+pub(crate) fn volume(object: &Value, now: i64) -> Vec<Value> {
     let claim = match map(object, "spec.claimRef") {
         Some(_) => format!(
             "{}/{}",
@@ -440,7 +303,7 @@ fn volume(object: &Value, age: Value) -> Vec<Value> {
         json!(text(object, "spec.storageClassName")),
         unset(text(object, "spec.volumeAttributesClassName")),
         json!(text(object, "status.reason")),
-        age,
+        age(object, now),
         unset(text(object, "spec.volumeMode")),
     ]
 }
@@ -449,7 +312,7 @@ fn unset(text: &str) -> Value {
     json!(if text.is_empty() { "<unset>" } else { text })
 }
 
-fn claim(object: &Value, age: Value) -> Vec<Value> {
+pub(crate) fn claim(object: &Value, now: i64) -> Vec<Value> {
     let phase = if crate::object::deleting(object) {
         "Terminating"
     } else {
@@ -471,12 +334,12 @@ fn claim(object: &Value, age: Value) -> Vec<Value> {
         json!(modes),
         json!(text(object, "spec.storageClassName")),
         unset(text(object, "spec.volumeAttributesClassName")),
-        age,
+        age(object, now),
         unset(text(object, "spec.volumeMode")),
     ]
 }
 
-fn ingress(object: &Value, age: Value) -> Vec<Value> {
+pub(crate) fn ingress(object: &Value, now: i64) -> Vec<Value> {
     let hosts: Vec<String> = list(object, "spec.rules")
         .iter()
         .map(|rule| text(rule, "host").to_string())
@@ -504,16 +367,16 @@ fn ingress(object: &Value, age: Value) -> Vec<Value> {
         json!(hosts),
         json!(address.join(",")),
         json!(ports),
-        age,
+        age(object, now),
     ]
 }
 
-fn csr(object: &Value, age: Value) -> Vec<Value> {
+pub(crate) fn csr(object: &Value, now: i64) -> Vec<Value> {
     let state = crate::signing::state(object);
     let duration = int(object, "spec.expirationSeconds")
         .map_or("<none>".to_string(), crate::time::human_duration);
     vec![
-        age,
+        age(object, now),
         or_none(text(object, "spec.signerName")),
         json!(text(object, "spec.username")),
         json!(duration),
@@ -521,7 +384,7 @@ fn csr(object: &Value, age: Value) -> Vec<Value> {
     ]
 }
 
-fn budget(object: &Value, age: Value) -> Vec<Value> {
+pub(crate) fn budget(object: &Value, now: i64) -> Vec<Value> {
     let bound = |path: &str| match at(object, path) {
         Value::Number(n) => n.to_string(),
         Value::String(s) => s.clone(),
@@ -531,11 +394,11 @@ fn budget(object: &Value, age: Value) -> Vec<Value> {
         json!(bound("spec.minAvailable")),
         json!(bound("spec.maxUnavailable")),
         number(object, "status.disruptionsAllowed"),
-        age,
+        age(object, now),
     ]
 }
 
-fn quota(object: &Value, age: Value) -> Vec<Value> {
+pub(crate) fn quota(object: &Value, now: i64) -> Vec<Value> {
     let part = |limits: bool| {
         let parts: Vec<String> = map(object, "spec.hard")
             .into_iter()
@@ -551,88 +414,10 @@ fn quota(object: &Value, age: Value) -> Vec<Value> {
             .collect();
         json!(parts.join(", "))
     };
-    vec![part(false), part(true), age]
+    vec![part(false), part(true), age(object, now)]
 }
 
-/// Rows of kinds with few columns; none for kinds that show only their creation time.
-pub(super) fn small(
-    resource: &Resource,
-    object: &Value,
-    age: Value,
-    now: i64,
-) -> Option<Vec<Value>> {
-    Some(match (resource.group, resource.plural) {
-        ("", "namespaces") => vec![at(object, "status.phase").clone(), age],
-        ("", "configmaps") => vec![count(object, &["data", "binaryData"]), age],
-        ("", "secrets") => vec![at(object, "type").clone(), count(object, &["data"]), age],
-        ("", "serviceaccounts") => vec![json!(list(object, "secrets").len()), age],
-        ("", "endpoints") => vec![json!(endpoints(object)), age],
-        ("discovery.k8s.io", "endpointslices") => slice(object, age),
-        ("coordination.k8s.io", "leases") => {
-            vec![json!(text(object, "spec.holderIdentity")), age]
-        }
-        ("rbac.authorization.k8s.io", "rolebindings" | "clusterrolebindings") => {
-            binding(object, age)
-        }
-        ("", "persistentvolumes") => volume(object, age),
-        ("", "persistentvolumeclaims") => claim(object, age),
-        ("", "resourcequotas") => quota(object, age),
-        ("", "podtemplates") => {
-            let (names, images) = containers(at(object, "template.spec"));
-            let labels = format_labels(at(object, "template.metadata.labels"));
-            vec![json!(names), json!(images), json!(labels)]
-        }
-        ("", "componentstatuses") => component(object),
-        ("networking.k8s.io", "ingresses") => ingress(object, age),
-        ("networking.k8s.io", "ingressclasses") => {
-            let parameters = match map(object, "spec.parameters") {
-                Some(_) => format!(
-                    "{}/{}",
-                    text(object, "spec.parameters.kind"),
-                    text(object, "spec.parameters.name")
-                ),
-                None => "<none>".to_string(),
-            };
-            vec![
-                at(object, "spec.controller").clone(),
-                json!(parameters),
-                age,
-            ]
-        }
-        ("networking.k8s.io", "networkpolicies") => {
-            vec![json!(format_selector(at(object, "spec.podSelector"))), age]
-        }
-        ("storage.k8s.io", "storageclasses") => vec![
-            at(object, "provisioner").clone(),
-            at(object, "reclaimPolicy").clone(),
-            at(object, "volumeBindingMode").clone(),
-            json!(flag(object, "allowVolumeExpansion")),
-            age,
-        ],
-        ("scheduling.k8s.io", "priorityclasses") => vec![
-            number(object, "value"),
-            json!(flag(object, "globalDefault")),
-            age,
-            at(object, "preemptionPolicy").clone(),
-        ],
-        ("certificates.k8s.io", _) => csr(object, age),
-        ("policy", "poddisruptionbudgets") => budget(object, age),
-        ("autoscaling", _) if resource.version == "v1" => {
-            scaler::cells(&crate::autoscaling::to_v2(object), age)
-        }
-        ("autoscaling", _) => scaler::cells(object, age),
-        ("node.k8s.io", "runtimeclasses") => vec![at(object, "handler").clone(), age],
-        ("admissionregistration.k8s.io", _) => {
-            vec![json!(list(object, "webhooks").len()), age]
-        }
-        _ => {
-            let _ = age_of(object, "metadata.creationTimestamp", now);
-            return None;
-        }
-    })
-}
-
-fn component(object: &Value) -> Vec<Value> {
+pub(crate) fn component(object: &Value, _now: i64) -> Vec<Value> {
     let healthy = list(object, "conditions")
         .iter()
         .find(|c| text(c, "type") == "Healthy");
@@ -645,4 +430,70 @@ fn component(object: &Value) -> Vec<Value> {
         (status, text(c, "message"), text(c, "error"))
     });
     vec![json!(status), json!(message), json!(error)]
+}
+
+pub(crate) fn config_map(object: &Value, now: i64) -> Vec<Value> {
+    vec![count(object, &["data", "binaryData"]), age(object, now)]
+}
+
+pub(crate) fn secret(object: &Value, now: i64) -> Vec<Value> {
+    vec![
+        at(object, "type").clone(),
+        count(object, &["data"]),
+        age(object, now),
+    ]
+}
+
+pub(crate) fn service_account(object: &Value, now: i64) -> Vec<Value> {
+    vec![json!(list(object, "secrets").len()), age(object, now)]
+}
+
+pub(crate) fn lease(object: &Value, now: i64) -> Vec<Value> {
+    vec![json!(text(object, "spec.holderIdentity")), age(object, now)]
+}
+
+pub(crate) fn ingress_class(object: &Value, now: i64) -> Vec<Value> {
+    let parameters = match map(object, "spec.parameters") {
+        Some(_) => format!(
+            "{}/{}",
+            text(object, "spec.parameters.kind"),
+            text(object, "spec.parameters.name")
+        ),
+        None => "<none>".to_string(),
+    };
+    vec![
+        at(object, "spec.controller").clone(),
+        json!(parameters),
+        age(object, now),
+    ]
+}
+
+pub(crate) fn network_policy(object: &Value, now: i64) -> Vec<Value> {
+    vec![
+        json!(format_selector(at(object, "spec.podSelector"))),
+        age(object, now),
+    ]
+}
+
+pub(crate) fn storage_class(object: &Value, now: i64) -> Vec<Value> {
+    vec![
+        at(object, "provisioner").clone(),
+        at(object, "reclaimPolicy").clone(),
+        at(object, "volumeBindingMode").clone(),
+        json!(flag(object, "allowVolumeExpansion")),
+        age(object, now),
+    ]
+}
+
+pub(crate) fn priority_class(object: &Value, now: i64) -> Vec<Value> {
+    vec![
+        number(object, "value"),
+        json!(flag(object, "globalDefault")),
+        age(object, now),
+        at(object, "preemptionPolicy").clone(),
+    ]
+}
+
+pub(crate) fn webhooks(object: &Value, now: i64) -> Vec<Value> {
+    vec![json!(list(object, "webhooks").len()), age(object, now)]
 }

@@ -2,14 +2,14 @@
 
 use serde_json::{Value, json};
 
-use super::{number, or_none};
+use super::{age, number, or_none};
 use crate::object::{at, int, list, text};
 
 /// How many targets are shown in full.
 const SHOWN: usize = 2;
 
 /// The cells after the name, of an autoscaler in the form of `autoscaling/v2`.
-pub(super) fn cells(object: &Value, age: Value) -> Vec<Value> {
+pub(crate) fn cells(object: &Value, now: i64) -> Vec<Value> {
     let reference = format!(
         "{}/{}",
         text(object, "spec.scaleTargetRef.kind"),
@@ -31,7 +31,7 @@ pub(super) fn cells(object: &Value, age: Value) -> Vec<Value> {
         json!(least),
         number(object, "spec.maxReplicas"),
         number(object, "status.currentReplicas"),
-        age,
+        age(object, now),
     ]
 }
 
@@ -71,4 +71,9 @@ fn target(metric: &Value, status: &Value) -> String {
         percent(current).unwrap_or_else(unknown),
         percent(goal).unwrap_or_else(|| "<auto>".to_owned())
     )
+}
+
+/// The same cells for an `autoscaling/v1` object.
+pub(crate) fn cells_v1(object: &Value, now: i64) -> Vec<Value> {
+    cells(&crate::autoscaling::to_v2(object), now)
 }

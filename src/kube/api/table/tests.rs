@@ -1,9 +1,11 @@
 use super::*;
 
 fn row_of(name: &str, object: Value) -> Vec<Value> {
-    let resource = crate::resources::by_name(name).expect("a known kind");
-    let cells = cells(resource, &object, 1000);
-    assert_eq!(cells.len(), columns(resource).len(), "{name}");
+    let resource = crate::resources::Registry::builtin()
+        .by_name(name)
+        .expect("a known kind");
+    let cells = cells(&resource.printer, &object, 1000);
+    assert_eq!(cells.len(), resource.printer.columns.len(), "{name}");
     cells
 }
 
@@ -29,11 +31,11 @@ fn pods_sum_up_their_containers() {
 
 #[test]
 fn every_kind_has_as_many_cells_as_columns() {
-    for resource in crate::resources::RESOURCES {
+    for resource in crate::resources::Registry::builtin().iter() {
         let object = json!({"metadata": {"name": "a"}});
         assert_eq!(
-            cells(resource, &object, 0).len(),
-            columns(resource).len(),
+            cells(&resource.printer, &object, 0).len(),
+            resource.printer.columns.len(),
             "{}",
             resource.plural
         );

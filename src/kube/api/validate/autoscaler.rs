@@ -17,7 +17,7 @@ const SOURCES: [Source; 5] = [
 ];
 
 /// A HorizontalPodAutoscaler.
-pub(super) fn autoscaler(autoscaler: &Field<'_>) {
+pub(crate) fn autoscaler(autoscaler: &Field<'_>) {
     let spec = autoscaler.at("spec");
     let (least, most) = (spec.at("minReplicas"), spec.at("maxReplicas"));
     if least.is_set() && spec.int_at("maxReplicas") < spec.int_at("minReplicas") {

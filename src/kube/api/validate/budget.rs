@@ -5,7 +5,7 @@ use super::format::{NO_PERCENT, percent};
 use super::internal;
 
 /// A PodDisruptionBudget.
-pub(super) fn budget(budget: &Field<'_>) {
+pub(crate) fn budget(budget: &Field<'_>) {
     let spec = budget.at("spec");
     let limits = ["minAvailable", "maxUnavailable"].map(|field| spec.at(field));
     if limits.iter().all(Field::is_set) {

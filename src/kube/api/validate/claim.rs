@@ -11,7 +11,7 @@ use crate::object::{at, remove, set, text};
 const CLASS: &str = "volume.beta.kubernetes.io/storage-class";
 
 /// A PersistentVolumeClaim.
-pub(super) fn claim(claim: &Field<'_>) {
+pub(crate) fn claim(claim: &Field<'_>) {
     spec(&claim.at("spec"));
     if let Some(old) = claim.old {
         changes(claim, old);

@@ -11,7 +11,7 @@ const SYSTEM: [(&str, i64); 2] = [
 ];
 
 /// A PriorityClass.
-pub(super) fn priority(class: &Field<'_>) {
+pub(crate) fn priority(class: &Field<'_>) {
     const MOST: i64 = 1_000_000_000;
     let (name, value) = (class.at("metadata.name"), class.int_at("value"));
     let policy = class.at("preemptionPolicy");
@@ -51,7 +51,7 @@ pub(super) fn priority(class: &Field<'_>) {
 }
 
 /// A RuntimeClass.
-pub(super) fn runtime(class: &Field<'_>) {
+pub(crate) fn runtime(class: &Field<'_>) {
     class.at("handler").fixed();
     if class.old.is_none() && !class.at("handler").is_empty() {
         class.at("handler").declared().format(dns_label);

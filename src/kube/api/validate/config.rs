@@ -11,7 +11,7 @@ use crate::object::{annotation, at, flag};
 const MOST: usize = 1024 * 1024;
 
 /// A ConfigMap.
-pub(super) fn config_map(map: &Field<'_>) {
+pub(crate) fn config_map(map: &Field<'_>) {
     frozen(map, &["data", "binaryData"]);
     let mut size = 0;
     for (key, value) in map.entries("data") {
@@ -34,7 +34,7 @@ pub(super) fn config_map(map: &Field<'_>) {
 }
 
 /// A Secret.
-pub(super) fn secret(secret: &Field<'_>) {
+pub(crate) fn secret(secret: &Field<'_>) {
     secret.at("type").immutable();
     frozen(secret, &["data"]);
     let mut size = 0;

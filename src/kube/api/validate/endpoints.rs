@@ -7,7 +7,7 @@ use super::{dns_label, dns_subdomain, label_value, qualified_name};
 const PROTOCOLS: [&str; 3] = ["SCTP", "TCP", "UDP"];
 
 /// Endpoints. What was taken once is not refused later.
-pub(super) fn endpoints(endpoints: &Field<'_>) {
+pub(crate) fn endpoints(endpoints: &Field<'_>) {
     if endpoints.old.is_some() && !endpoints.at("subsets").changed() {
         return;
     }
@@ -57,7 +57,7 @@ fn app_protocol(port: &Field<'_>) {
 }
 
 /// An EndpointSlice.
-pub(super) fn slice(slice: &Field<'_>) {
+pub(crate) fn slice(slice: &Field<'_>) {
     if slice.at("ports").at_most_items(20000) {
         let ports = slice.items("ports");
         for (index, port) in ports.iter().enumerate() {

@@ -4,7 +4,7 @@ use super::field::Field;
 use super::qualified_name;
 
 /// An Event as it is stored. `strict` is the newer API's check of a new one.
-pub(super) fn event(event: &Field<'_>, strict: bool) {
+pub(crate) fn event(event: &Field<'_>, strict: bool) {
     let (own, about) = (
         event.text_at("metadata.namespace"),
         event.at("involvedObject.namespace"),
@@ -53,7 +53,7 @@ pub(super) fn event(event: &Field<'_>, strict: bool) {
 }
 
 /// A Lease.
-pub(super) fn lease(lease: &Field<'_>) {
+pub(crate) fn lease(lease: &Field<'_>) {
     let spec = lease.at("spec");
     let seconds = spec.at("leaseDurationSeconds");
     if seconds.value.as_i64().is_some_and(|seconds| seconds <= 0) {

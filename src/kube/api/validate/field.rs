@@ -42,11 +42,11 @@ pub(super) fn check(
 }
 
 /// The rules of one field.
-pub(super) type Rules = fn(&Field<'_>);
+pub(crate) type Rules = fn(&Field<'_>);
 
 /// A field: its value (null if it is missing) and its path.
 #[derive(Clone)]
-pub(super) struct Field<'a> {
+pub(crate) struct Field<'a> {
     pub(super) value: &'a Value,
     /// The value in the stored object on update; none on create and in lists, whose
     /// items may have moved.

@@ -17,7 +17,7 @@ const VERBS: [&str; 9] = [
 ];
 
 /// A FlowSchema.
-pub(super) fn schema(schema: &Field<'_>) {
+pub(crate) fn schema(schema: &Field<'_>) {
     let spec = schema.at("spec");
     let rank = spec.at("matchingPrecedence");
     match rank.value.as_i64() {
@@ -165,7 +165,7 @@ fn urls(rule: &Field<'_>) {
 }
 
 /// A PriorityLevelConfiguration.
-pub(super) fn level(level: &Field<'_>) {
+pub(crate) fn level(level: &Field<'_>) {
     let spec = level.at("spec");
     let kind = spec.at("type");
     let exempt = level.text_at("metadata.name") == "exempt";

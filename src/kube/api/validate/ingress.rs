@@ -7,7 +7,7 @@ use super::format::{port_name, wildcard_host};
 use super::{dns_label, dns_subdomain, path_segment};
 
 /// An Ingress.
-pub(super) fn ingress(ingress: &Field<'_>) {
+pub(crate) fn ingress(ingress: &Field<'_>) {
     let spec = ingress.at("spec");
     let rules = spec.items("rules");
     let backend = spec.at("defaultBackend");
@@ -140,7 +140,7 @@ fn reference(reference: &Field<'_>) {
 }
 
 /// An IngressClass.
-pub(super) fn class(class: &Field<'_>) {
+pub(crate) fn class(class: &Field<'_>) {
     let controller = class.at("spec.controller");
     controller.immutable();
     controller.shorter(250);

@@ -12,7 +12,7 @@ use crate::object::{at, flag, list, remove, set, text};
 use crate::selector::LabelSelector;
 
 /// A Job.
-pub(super) fn job(job: &Field<'_>) {
+pub(crate) fn job(job: &Field<'_>) {
     let spec = job.at("spec");
     if job.old.is_none() {
         generated_selector(job);
@@ -295,7 +295,7 @@ fn changes(spec: &Field<'_>, old: &Value) {
 }
 
 /// A CronJob.
-pub(super) fn cron_job(job: &Field<'_>) {
+pub(crate) fn cron_job(job: &Field<'_>) {
     let spec = job.at("spec");
     let schedule = spec.at("schedule");
     if schedule.required("") {

@@ -3,32 +3,22 @@
 use serde_json::Value;
 
 use super::field::Field;
-use super::{dns_1035_label, dns_label, dns_subdomain, path_segment, qualified_name};
+use super::{NameFormat, qualified_name};
 use crate::object::flag;
-use crate::resources::Resource;
 
 /// What annotations may be in all, in bytes.
 const ANNOTATIONS: usize = 256 * 1024;
 
 /// Checks an object's metadata. The name may be empty only with `generateName`.
-pub(super) fn metadata(resource: &Resource, object: &Field<'_>) {
+pub(super) fn metadata(name_format: NameFormat, object: &Field<'_>) {
     let meta = object.at("metadata");
     if meta.at("name").required("name or generateName is required") && object.old.is_none() {
-        meta.at("name").format(name_format(resource));
+        meta.at("name").format(name_format);
     }
     meta.at("labels").labels();
     annotations(&meta.at("annotations"));
     owners(&meta);
     finalizers(&meta);
-}
-
-fn name_format(resource: &Resource) -> fn(&str) -> Vec<String> {
-    match (resource.group, resource.plural) {
-        ("", "namespaces") | ("apps", "statefulsets") => dns_label,
-        ("", "services") => dns_1035_label,
-        ("rbac.authorization.k8s.io" | "certificates.k8s.io", _) => path_segment,
-        _ => dns_subdomain,
-    }
 }
 
 /// Checks a map of annotations: their keys in any case, their size in all.

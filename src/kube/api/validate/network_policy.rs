@@ -8,7 +8,7 @@ use super::format::port_name;
 use crate::object::{list, text};
 
 /// A NetworkPolicy.
-pub(super) fn policy(policy: &Field<'_>) {
+pub(crate) fn policy(policy: &Field<'_>) {
     const TYPES: [&str; 2] = ["Ingress", "Egress"];
     let spec = policy.at("spec");
     let known = spec.old.map(blocks).unwrap_or_default();

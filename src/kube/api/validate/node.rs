@@ -7,7 +7,7 @@ use super::{internal, label_value, qualified_name};
 use crate::object::{at, list};
 
 /// A Node.
-pub(super) fn node(node: &Field<'_>) {
+pub(crate) fn node(node: &Field<'_>) {
     let spec = node.at("spec");
     if node.old.is_none() {
         taints(node);

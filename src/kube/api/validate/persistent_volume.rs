@@ -42,7 +42,7 @@ const MODES: [&str; 4] = [
 ];
 
 /// A PersistentVolume.
-pub(super) fn volume(volume: &Field<'_>) {
+pub(crate) fn volume(volume: &Field<'_>) {
     let spec = volume.at("spec");
     spec.at("accessModes").required("");
     access_modes(&spec);

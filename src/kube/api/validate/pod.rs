@@ -10,7 +10,7 @@ use super::{address, metadata, pod_update, resources, scheduling, security};
 use crate::object::{at, flag, list, text};
 
 /// Checks a Pod.
-pub(super) fn pod(pod: &Field<'_>) {
+pub(crate) fn pod(pod: &Field<'_>) {
     let spec = pod.at("spec");
     annotations(pod, "metadata.annotations");
     pod_spec(&spec, text(pod.value, "metadata.name"));

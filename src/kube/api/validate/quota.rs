@@ -34,7 +34,7 @@ pub(super) fn amount(field: &Field<'_>, name: &str) {
 }
 
 /// A ResourceQuota.
-pub(super) fn quota(quota: &Field<'_>) {
+pub(crate) fn quota(quota: &Field<'_>) {
     let spec = quota.at("spec");
     for (name, limit) in spec.entries("hard") {
         let known = resource_name(name, &limit) && name != "storage";
@@ -144,7 +144,7 @@ fn scope_rule(spec: &Field<'_>, rule: &Field<'_>) {
 }
 
 /// A LimitRange.
-pub(super) fn limit_range(range: &Field<'_>) {
+pub(crate) fn limit_range(range: &Field<'_>) {
     let limits = range.items("spec.limits");
     for (index, limit) in limits.iter().enumerate() {
         let kind = limit.at("type");

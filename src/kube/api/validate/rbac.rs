@@ -6,7 +6,7 @@ use super::{dns_subdomain, internal, path_segment};
 const GROUP: &str = "rbac.authorization.k8s.io";
 
 /// A Role (`namespaced`) or a ClusterRole.
-pub(super) fn role(role: &Field<'_>, namespaced: bool) {
+pub(crate) fn role(role: &Field<'_>, namespaced: bool) {
     for rule in role.items("rules") {
         rule.at("verbs").declared().required("");
         let (urls, groups, resources) = (
@@ -42,7 +42,7 @@ pub(super) fn role(role: &Field<'_>, namespaced: bool) {
 }
 
 /// A RoleBinding (`namespaced`) or a ClusterRoleBinding.
-pub(super) fn binding(binding: &Field<'_>, namespaced: bool) {
+pub(crate) fn binding(binding: &Field<'_>, namespaced: bool) {
     let kinds: &[&str] = if namespaced {
         &["Role", "ClusterRole"]
     } else {

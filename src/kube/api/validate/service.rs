@@ -12,7 +12,7 @@ use super::{address, internal};
 use crate::object::{at, list, text};
 
 /// A Service.
-pub(super) fn service(service: &Field<'_>) {
+pub(crate) fn service(service: &Field<'_>) {
     let spec = service.at("spec");
     changes(&spec);
     let kind = spec.text_at("type");

@@ -34,7 +34,7 @@ const USAGES: [&str; 23] = [
 ];
 
 /// A CertificateSigningRequest.
-pub(super) fn request(request: &Field<'_>) {
+pub(crate) fn request(request: &Field<'_>) {
     let spec = request.at("spec");
     let pem = base64::engine::general_purpose::STANDARD.decode(spec.text_at("request"));
     let parsed = pem

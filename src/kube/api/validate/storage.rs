@@ -9,7 +9,7 @@ use super::{dns_subdomain, internal, qualified_name};
 use crate::object::{at, list, remove, text};
 
 /// A StorageClass.
-pub(super) fn class(class: &Field<'_>) {
+pub(crate) fn class(class: &Field<'_>) {
     const KEPT: [&str; 4] = [
         "provisioner",
         "parameters",
@@ -70,7 +70,7 @@ fn topology(term: &Field<'_>) {
 }
 
 /// A CSIDriver.
-pub(super) fn driver(driver: &Field<'_>) {
+pub(crate) fn driver(driver: &Field<'_>) {
     let spec = driver.at("spec");
     spec.at("fsGroupPolicy")
         .one_of(&["File", "None", "ReadWriteOnceWithFSType"]);
@@ -105,7 +105,7 @@ pub(super) fn driver(driver: &Field<'_>) {
 }
 
 /// A CSINode.
-pub(super) fn node(node: &Field<'_>) {
+pub(crate) fn node(node: &Field<'_>) {
     let drivers = node.items("spec.drivers");
     for (index, driver) in drivers.iter().enumerate() {
         let (name, id) = (driver.at("name"), driver.at("nodeID"));
@@ -149,7 +149,7 @@ pub(super) fn node(node: &Field<'_>) {
 }
 
 /// A CSIStorageCapacity.
-pub(super) fn capacity(capacity: &Field<'_>) {
+pub(crate) fn capacity(capacity: &Field<'_>) {
     capacity.at("nodeTopology").selector();
     capacity.at("storageClassName").format(dns_subdomain);
     capacity.at("capacity").not_negative();
@@ -158,7 +158,7 @@ pub(super) fn capacity(capacity: &Field<'_>) {
 }
 
 /// A VolumeAttachment.
-pub(super) fn attachment(attachment: &Field<'_>) {
+pub(crate) fn attachment(attachment: &Field<'_>) {
     let spec = attachment.at("spec");
     let (source, attacher) = (spec.at("source"), spec.at("attacher"));
     let volume = source.at("persistentVolumeName");

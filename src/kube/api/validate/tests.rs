@@ -1,14 +1,16 @@
 use super::*;
 use crate::object::{at, list, remove, set, text};
-use crate::resources::by_kind;
+use crate::resources::{Registry, Resource};
 use serde_json::json;
 
 /// An object as the server has it when it checks it.
-fn received(sent: &Value) -> (&'static Resource, Value) {
-    let resource = by_kind(text(sent, "apiVersion"), text(sent, "kind")).expect("a known kind");
+fn received(sent: &Value) -> (&Resource, Value) {
+    let resource = Registry::builtin()
+        .by_kind(text(sent, "apiVersion"), text(sent, "kind"))
+        .expect("a known kind");
     let mut object = sent.clone();
-    crate::schema::decode(resource, &mut object).expect("it can be decoded");
-    crate::defaults::apply(resource, &mut object);
+    resource.decode(&mut object).expect("it can be decoded");
+    resource.apply_defaults(&mut object);
     if resource.plural == "jobs" {
         set(&mut object, "metadata.uid", json!("u"));
         crate::defaults::job_selector(&mut object);
@@ -24,7 +26,7 @@ fn received(sent: &Value) -> (&'static Resource, Value) {
 fn errors(sent: &Value, old: Option<&Value>) -> Vec<String> {
     let (resource, new) = received(sent);
     let old = old.map(|old| received(old).1);
-    let found = object(resource, &new, old.as_ref());
+    let found = resource.validate(&new, old.as_ref());
     found.iter().map(ToString::to_string).collect()
 }
 

@@ -5,7 +5,7 @@ use super::field::Field;
 use super::{dns_1035_label, dns_subdomain, qualified_name};
 
 /// A ValidatingWebhookConfiguration or a MutatingWebhookConfiguration.
-pub(super) fn configuration(configuration: &Field<'_>) {
+pub(crate) fn configuration(configuration: &Field<'_>) {
     let hooks = configuration.items("webhooks");
     for (index, hook) in hooks.iter().enumerate() {
         webhook(hook);

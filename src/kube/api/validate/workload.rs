@@ -11,7 +11,7 @@ use crate::object::{at, list, remove, set, text};
 use crate::selector::LabelSelector;
 
 /// A Deployment.
-pub(super) fn deployment(deployment: &Field<'_>) {
+pub(crate) fn deployment(deployment: &Field<'_>) {
     let spec = deployment.at("spec");
     spec.at("replicas").at_least(0);
     selected(&spec, "deployment", "ReplicaSet");
@@ -28,7 +28,7 @@ pub(super) fn deployment(deployment: &Field<'_>) {
 }
 
 /// A ReplicaSet.
-pub(super) fn replica_set(set: &Field<'_>) {
+pub(crate) fn replica_set(set: &Field<'_>) {
     let spec = set.at("spec");
     spec.at("replicas").at_least(0);
     spec.at("minReadySeconds").at_least(0);
@@ -37,7 +37,7 @@ pub(super) fn replica_set(set: &Field<'_>) {
 }
 
 /// A ReplicationController.
-pub(super) fn replication_controller(controller: &Field<'_>) {
+pub(crate) fn replication_controller(controller: &Field<'_>) {
     let spec = controller.at("spec");
     spec.at("minReadySeconds").at_least(0);
     let selector = spec.at("selector");
@@ -56,12 +56,12 @@ pub(super) fn replication_controller(controller: &Field<'_>) {
 }
 
 /// A PodTemplate.
-pub(super) fn pod_template(object: &Field<'_>) {
+pub(crate) fn pod_template(object: &Field<'_>) {
     pod::template(&object.at("template"));
 }
 
 /// A DaemonSet.
-pub(super) fn daemon_set(set: &Field<'_>) {
+pub(crate) fn daemon_set(set: &Field<'_>) {
     let spec = set.at("spec");
     fixed_selector(&spec.at("selector"));
     let (selector, labels) = (spec.at("selector"), spec.at("template.metadata.labels"));
@@ -103,7 +103,7 @@ fn daemon_update(update: &Field<'_>) {
 }
 
 /// A StatefulSet.
-pub(super) fn stateful_set(set: &Field<'_>) {
+pub(crate) fn stateful_set(set: &Field<'_>) {
     let spec = set.at("spec");
     let policy = spec.at("podManagementPolicy");
     if policy.required("") && !matches!(policy.text(), "OrderedReady" | "Parallel") {

@@ -1,5 +1,8 @@
 //! RBAC's default roles and bindings.
 
+use std::sync::Arc;
+
+use kube_api::resources::{self, Resource};
 use serde_json::{Value, json};
 
 mod user;
@@ -32,14 +35,14 @@ fn meta(name: &str) -> Value {
         "annotations": {"rbac.authorization.kubernetes.io/autoupdate": "true"}})
 }
 
-fn role(name: &str, rules: Vec<Value>) -> (&'static str, Value) {
+fn role(name: &str, rules: Vec<Value>) -> (Arc<Resource>, Value) {
     (
-        "clusterroles",
+        resources::CLUSTER_ROLES.clone(),
         json!({"metadata": meta(name), "rules": rules}),
     )
 }
 
-fn binding(name: &str, role: &str, kind: &str, subject: &str) -> (&'static str, Value) {
+fn binding(name: &str, role: &str, kind: &str, subject: &str) -> (Arc<Resource>, Value) {
     let mut who = json!({"kind": kind, "name": subject});
     if kind == "ServiceAccount" {
         who["namespace"] = json!("kube-system");
@@ -47,7 +50,7 @@ fn binding(name: &str, role: &str, kind: &str, subject: &str) -> (&'static str, 
         who["apiGroup"] = json!("rbac.authorization.k8s.io");
     }
     (
-        "clusterrolebindings",
+        resources::CLUSTER_ROLE_BINDINGS.clone(),
         json!({"metadata": meta(name),
         "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": role},
         "subjects": [who]}),
@@ -55,7 +58,7 @@ fn binding(name: &str, role: &str, kind: &str, subject: &str) -> (&'static str, 
 }
 
 /// The role for public information, which even anonymous users may read.
-fn public_info() -> (&'static str, Value) {
+fn public_info() -> (Arc<Resource>, Value) {
     let name = "system:public-info-viewer";
     let (resource, mut object) = binding(name, name, "Group", "system:authenticated");
     object["subjects"] = json!([
@@ -170,7 +173,7 @@ fn scheduler_rules() -> Vec<Value> {
 }
 
 /// Cluster roles, bindings, and the namespaced ones of `kube-system`.
-pub fn all() -> Vec<(&'static str, Value)> {
+pub fn all() -> Vec<(Arc<Resource>, Value)> {
     let discovery = [
         "/api",
         "/api/*",
@@ -396,12 +399,12 @@ pub fn all() -> Vec<(&'static str, Value)> {
     ];
     objects.extend(user::all());
     // The node's rules come from the node authorizer; the binding exists without subjects.
-    objects.push(("clusterrolebindings", json!({"metadata": meta("system:node"),
+    objects.push((resources::CLUSTER_ROLE_BINDINGS.clone(), json!({"metadata": meta("system:node"),
         "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "system:node"}})));
-    objects.push(("roles", json!({"metadata": {"name": "extension-apiserver-authentication-reader", "namespace": "kube-system",
+    objects.push((resources::ROLES.clone(), json!({"metadata": {"name": "extension-apiserver-authentication-reader", "namespace": "kube-system",
             "labels": {"kubernetes.io/bootstrapping": "rbac-defaults"}},
         "rules": [named(&[""], &["configmaps"], &["extension-apiserver-authentication"], READ)]})));
-    objects.push(("rolebindings", json!({"metadata": {"name": "system::extension-apiserver-authentication-reader", "namespace": "kube-system",
+    objects.push((resources::ROLE_BINDINGS.clone(), json!({"metadata": {"name": "system::extension-apiserver-authentication-reader", "namespace": "kube-system",
             "labels": {"kubernetes.io/bootstrapping": "rbac-defaults"}},
         "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "Role", "name": "extension-apiserver-authentication-reader"},
         "subjects": [{"apiGroup": "rbac.authorization.k8s.io", "kind": "User", "name": "system:kube-controller-manager"},

@@ -16,7 +16,7 @@ use crate::reflector::{Queue, Store, work};
 pub fn start(shared: &Arc<Shared>) {
     let queue = Queue::new();
     for store in &shared.stores {
-        let (wake, plural) = (Arc::clone(&queue), store.resource.plural);
+        let (wake, plural) = (Arc::clone(&queue), store.resource.plural.clone());
         let others: Vec<Arc<Store>> = shared.stores.clone();
         store.on_change(move |old, new| match (old, new) {
             (_, Some(object)) => {
@@ -33,8 +33,8 @@ pub fn start(shared: &Arc<Shared>) {
                 }
                 // An owner that waits for its dependents may go on.
                 for owner in list(object, "metadata.ownerReferences") {
-                    if let Some(resource) =
-                        resources::by_kind(text(owner, "apiVersion"), text(owner, "kind"))
+                    if let Some(resource) = resources::Registry::builtin()
+                        .by_kind(text(owner, "apiVersion"), text(owner, "kind"))
                     {
                         let key = if resource.namespaced {
                             format!("{}/{}", object::namespace(object), text(owner, "name"))
@@ -101,7 +101,9 @@ async fn sync(shared: &Arc<Shared>, queue: &Arc<Queue>, item: &str) -> Result<()
 
 /// Whether an owner is there: in its store, or else on the server.
 async fn owner_lives(shared: &Shared, object: &Value, owner: &Value) -> Result<bool> {
-    let Some(resource) = resources::by_kind(text(owner, "apiVersion"), text(owner, "kind")) else {
+    let Some(resource) =
+        resources::Registry::builtin().by_kind(text(owner, "apiVersion"), text(owner, "kind"))
+    else {
         // A kind that is not known here can't be judged.
         return Ok(true);
     };
@@ -117,10 +119,7 @@ async fn owner_lives(shared: &Shared, object: &Value, owner: &Value) -> Result<b
         format!("{namespace}/{name}")
     };
     let uid = text(owner, "uid");
-    let known = shared
-        .stores
-        .iter()
-        .find(|s| std::ptr::eq(s.resource, resource));
+    let known = shared.stores.iter().find(|s| s.resource.is(resource));
     if known
         .and_then(|s| s.get(&key))
         .is_some_and(|o| object::uid(&o) == uid)

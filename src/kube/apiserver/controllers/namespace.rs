@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube_api::object::{self, list, set, text};
-use kube_api::resources::RESOURCES;
+use kube_api::resources::Registry;
 use serde_json::{Value, json};
 
 use super::Shared;
@@ -48,10 +48,8 @@ async fn sync(shared: &Shared, name: &str) -> Result<bool> {
         return Ok(false);
     }
     let (mut left, mut stuck): (Vec<String>, Vec<String>) = (Vec::new(), Vec::new());
-    for resource in RESOURCES.iter().filter(|r| r.namespaced && r.stored()) {
-        if resource.is_second_form() {
-            continue;
-        }
+    let kinds = Registry::builtin().stored();
+    for resource in kinds.iter().filter(|kind| kind.namespaced) {
         let items = shared.client.list(resource, name, "").await?;
         if list(&items, "items").is_empty() {
             continue;

@@ -14,10 +14,6 @@ use super::{Context, limits, services};
 use crate::app::suffix;
 use crate::status::Failure;
 
-fn resource_of(group: &str, plural: &str) -> &'static Resource {
-    resources::by_group_resource(group, plural).unwrap_or(&resources::RESOURCES[0])
-}
-
 /// Objects can only be created in a namespace that exists and isn't terminating.
 pub async fn namespace_open(
     context: &Context,
@@ -27,7 +23,7 @@ pub async fn namespace_open(
     if !resource.namespaced {
         return Ok(());
     }
-    let namespaces = resource_of("", "namespaces");
+    let namespaces = &resources::NAMESPACES;
     let wanted = &context.info.namespace;
     let found = context.app.lookup(namespaces, "", wanted).await?;
     match found {
@@ -51,19 +47,19 @@ pub async fn namespace_open(
 /// Runs admission on a new object. The guard, if any, is held until the object is written.
 pub async fn on_create<'a>(
     context: &'a Context,
-    resource: &'static Resource,
+    resource: &Resource,
     object: &mut Value,
 ) -> Result<Option<MutexGuard<'a, ()>>, Failure> {
-    match (resource.group, resource.plural) {
-        ("", "pods") => pod(context, resource, object).await?,
-        ("", "services") => {
+    match resource {
+        kind if kind.is(&resources::PODS) => pod(context, resource, object).await?,
+        kind if kind.is(&resources::SERVICES) => {
             let guard = context.app.allocation.lock().await;
             services::allocate(context, resource, object).await?;
             return Ok(Some(guard));
         }
-        ("", "nodes") => node(object),
-        ("batch", "jobs") => kube_api::defaults::job_selector(object),
-        ("certificates.k8s.io", "certificatesigningrequests") => {
+        kind if kind.is(&resources::NODES) => node(object),
+        kind if kind.is(&resources::JOBS) => kube_api::defaults::job_selector(object),
+        kind if kind.is(&resources::CERTIFICATE_SIGNING_REQUESTS) => {
             no_masters(resource, object)?;
             set(object, "spec.username", json!(context.user.name));
             set(object, "spec.groups", json!(context.user.groups));
@@ -71,12 +67,14 @@ pub async fn on_create<'a>(
                 set(object, "spec.uid", json!(context.user.uid));
             }
         }
-        ("", "persistentvolumeclaims") => {
+        kind if kind.is(&resources::PERSISTENT_VOLUME_CLAIMS) => {
             default_storage_class(context, object).await?;
             limits::admit(context, resource, object).await?;
             protect(object, "kubernetes.io/pvc-protection");
         }
-        ("", "persistentvolumes") => protect(object, "kubernetes.io/pv-protection"),
+        kind if kind.is(&resources::PERSISTENT_VOLUMES) => {
+            protect(object, "kubernetes.io/pv-protection")
+        }
         _ => {}
     }
     Ok(None)
@@ -85,14 +83,14 @@ pub async fn on_create<'a>(
 /// Runs admission on an update.
 pub async fn on_update<'a>(
     context: &'a Context,
-    resource: &'static Resource,
+    resource: &Resource,
     old: &Value,
     new: &mut Value,
 ) -> Result<Option<MutexGuard<'a, ()>>, Failure> {
-    if resource.plural == "persistentvolumeclaims" && !object::deleting(old) {
+    if resource.is(&resources::PERSISTENT_VOLUME_CLAIMS) && !object::deleting(old) {
         limits::admit(context, resource, new).await?;
     }
-    if (resource.group, resource.plural) == ("", "services") {
+    if resource.is(&resources::SERVICES) {
         let guard = context.app.allocation.lock().await;
         // Addresses that the Service already has count as its own.
         services::allocate(context, resource, new).await?;
@@ -150,10 +148,7 @@ async fn default_storage_class(context: &Context, object: &mut Value) -> Result<
     if !at(object, "spec.storageClassName").is_null() {
         return Ok(());
     }
-    let classes = context
-        .app
-        .fresh(resource_of("storage.k8s.io", "storageclasses"))
-        .await?;
+    let classes = context.app.fresh(&resources::STORAGE_CLASSES).await?;
     let default = classes
         .list("/registry/storageclasses/")
         .items
@@ -215,7 +210,7 @@ async fn runtime_class(
     object: &Value,
 ) -> Result<(), Failure> {
     let wanted = text(object, "spec.runtimeClassName");
-    let classes = resource_of("node.k8s.io", "runtimeclasses");
+    let classes = &resources::RUNTIME_CLASSES;
     if wanted.is_empty() || context.app.lookup(classes, "", wanted).await?.is_some() {
         return Ok(());
     }
@@ -231,7 +226,7 @@ async fn priority(
     resource: &Resource,
     object: &mut Value,
 ) -> Result<(), Failure> {
-    let classes = resource_of("scheduling.k8s.io", "priorityclasses");
+    let classes = &resources::PRIORITY_CLASSES;
     let wanted = text(object, "spec.priorityClassName").to_string();
     let (value, policy) = if wanted.is_empty() {
         let cache = context.app.fresh(classes).await?;
@@ -308,7 +303,7 @@ async fn service_account(
     let name = text(object, "spec.serviceAccountName").to_string();
     set(object, "spec.serviceAccount", json!(name));
     let namespace = context.info.namespace.clone();
-    let accounts = resource_of("", "serviceaccounts");
+    let accounts = &resources::SERVICE_ACCOUNTS;
     let mut found = context.app.lookup(accounts, &namespace, &name).await?;
     // A new namespace's service account may not have been created yet.
     for _ in 0..20 {

@@ -2,8 +2,7 @@
 
 use http::Response;
 use kube_api::object::{self, set};
-use kube_api::resources::Resource;
-use kube_api::validate::FieldError;
+use kube_api::resources::{self, Resource};
 use serde_json::{Value, json};
 
 use super::{Answer, Body, Context, admission, escalation, warn};
@@ -41,7 +40,7 @@ pub fn decode(
     resource: &Resource,
     value: &mut Value,
 ) -> Result<Vec<String>, Failure> {
-    let (kind, version) = (resource.kind, resource.api_version());
+    let (kind, version) = (resource.kind.as_str(), resource.api_version());
     if !value.is_object() {
         return Err(Failure::bad_request(format!(
             "couldn't get version/kind; json parse error: json: cannot unmarshal {} into Go value of type struct {{ APIVersion string \"json:\\\"apiVersion,omitempty\\\"\"; Kind string \"json:\\\"kind,omitempty\\\"\" }}",
@@ -71,7 +70,8 @@ pub fn decode(
         "{kind} in version \"{}\" cannot be handled as a {kind}",
         resource.version
     );
-    let unknown = kube_api::schema::decode(resource, value)
+    let unknown = resource
+        .decode(value)
         .map_err(|e| Failure::bad_request(format!("{handled}: {e}")))?;
     strictness(context, &handled, &unknown)
 }
@@ -140,7 +140,7 @@ fn identify(context: &Context, resource: &Resource, object: &mut Value) -> Resul
         "metadata.creationTimestamp",
         json!(kube_api::time::rfc3339(now())),
     );
-    if has_generation(resource) {
+    if resource.has_generation {
         set(object, "metadata.generation", json!(1));
     } else {
         object::remove(object, "metadata.generation");
@@ -148,39 +148,13 @@ fn identify(context: &Context, resource: &Resource, object: &mut Value) -> Resul
     Ok(())
 }
 
-/// Whether the kind counts the generations of its spec.
-pub fn has_generation(resource: &Resource) -> bool {
-    matches!(
-        resource.plural,
-        "deployments"
-            | "replicasets"
-            | "daemonsets"
-            | "statefulsets"
-            | "replicationcontrollers"
-            | "jobs"
-            | "cronjobs"
-            | "poddisruptionbudgets"
-            | "ingresses"
-            | "ingressclasses"
-            | "networkpolicies"
-            | "priorityclasses"
-            | "flowschemas"
-            | "prioritylevelconfigurations"
-            | "mutatingwebhookconfigurations"
-            | "validatingwebhookconfigurations"
-            | "endpointslices"
-            | "horizontalpodautoscalers"
-    )
-}
-
 /// What a new object's status is, whatever the client sent.
 fn reset_status(resource: &Resource, object: &mut Value) {
-    let keeps = matches!(resource.plural, "nodes" | "persistentvolumes");
-    if resource.subresources.contains(&"status") && !keeps {
+    if resource.has_subresource("status") && !resource.keeps_initial_status {
         object::remove(object, "status");
-        kube_api::defaults::apply(resource, object);
+        resource.apply_defaults(object);
     }
-    if resource.plural == "pods" {
+    if resource.is(&resources::PODS) {
         let class = admission::qos_class(object);
         set(
             object,
@@ -191,13 +165,13 @@ fn reset_status(resource: &Resource, object: &mut Value) {
 }
 
 /// POST to a collection.
-pub async fn create(context: &Context, resource: &'static Resource, bytes: &[u8]) -> Answer {
+pub async fn create(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
     if resource.namespaced && context.info.namespace.is_empty() {
         return Err(Failure::method_not_allowed());
     }
     let mut object = parse(context, bytes)?;
     let warnings = decode(context, resource, &mut object)?;
-    let object = super::kept(resource, object);
+    let object = resource.to_stored(object);
     let created = create_value(context, resource, object).await?;
     let mut response: Response<Body> = context.object(resource, 201, &created)?;
     warn(&mut response, &warnings);
@@ -207,19 +181,19 @@ pub async fn create(context: &Context, resource: &'static Resource, bytes: &[u8]
 /// Creates a decoded object and returns it as stored.
 pub async fn create_value(
     context: &Context,
-    resource: &'static Resource,
+    resource: &Resource,
     mut object: Value,
 ) -> Result<Value, Failure> {
     identify(context, resource, &mut object)?;
-    kube_api::defaults::apply(resource, &mut object);
+    resource.apply_defaults(&mut object);
     reset_status(resource, &mut object);
     let name = object::name(&object).to_string();
     admission::namespace_open(context, resource, &name).await?;
     let allocation = admission::on_create(context, resource, &mut object).await?;
     escalation::check(context, resource, None, &object).await?;
-    let errors = check(resource, &object, None);
+    let errors = resource.validate(&object, None);
     if !errors.is_empty() {
-        return Err(Failure::invalid(resource, resource.kind, &name, &errors));
+        return Err(Failure::invalid(resource, &name, &errors));
     }
     kube_api::apply::track(
         resource,
@@ -232,7 +206,7 @@ pub async fn create_value(
     if context.query.dry_run() {
         return Ok(object);
     }
-    let lease = if resource.plural == "events" {
+    let lease = if resource.expires {
         context
             .app
             .etcd
@@ -255,9 +229,4 @@ pub async fn create_value(
         }
         Written::Lost => Err(Failure::already_exists(resource, &name)),
     }
-}
-
-/// Validation, with Events spoken of as the stored kind.
-pub fn check(resource: &Resource, object: &Value, old: Option<&Value>) -> Vec<FieldError> {
-    kube_api::validate::object(resource, object, old)
 }

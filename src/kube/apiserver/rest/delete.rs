@@ -2,7 +2,7 @@
 //! propagation.
 
 use kube_api::object::{self, set};
-use kube_api::resources::Resource;
+use kube_api::resources::{self, Resource};
 use serde_json::{Value, json};
 
 use super::options::{self, is_dry};
@@ -12,11 +12,11 @@ use crate::etcd::Written;
 use crate::status::{self, Failure};
 
 /// DELETE of one object.
-pub async fn delete(context: &Context, resource: &'static Resource, bytes: &[u8]) -> Answer {
+pub async fn delete(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
     let options = options::deletion(context, bytes)?;
     let (namespace, name) = (&context.info.namespace, &context.info.name);
     let (object, gone) = delete_one(context, resource, namespace, name, &options).await?;
-    if gone && resource.plural != "pods" {
+    if gone && !resource.is(&resources::PODS) {
         let status = status::deleted(resource, name, object::uid(&object));
         return Ok(formatted(200, &status, context.accept.yaml));
     }
@@ -25,7 +25,7 @@ pub async fn delete(context: &Context, resource: &'static Resource, bytes: &[u8]
 
 /// How long the object may take to end; none for kinds that end at once.
 fn grace(resource: &Resource, object: &Value, options: &Value) -> Option<i64> {
-    if resource.plural != "pods" {
+    if !resource.is(&resources::PODS) {
         return None;
     }
     let wanted = object::int(options, "gracePeriodSeconds")
@@ -44,7 +44,7 @@ fn grace(resource: &Resource, object: &Value, options: &Value) -> Option<i64> {
 /// Deletes one object; true if it is gone now, false if its end has only begun.
 pub async fn delete_one(
     context: &Context,
-    resource: &'static Resource,
+    resource: &Resource,
     namespace: &str,
     name: &str,
     options: &Value,
@@ -99,7 +99,7 @@ pub async fn delete_one(
             // The end may be brought forward, never put off.
             stamp(&mut new, seconds);
         }
-        if resource.plural == "namespaces" {
+        if resource.is(&resources::NAMESPACES) {
             set(&mut new, "status.phase", json!("Terminating"));
         }
         if new == old || is_dry(options) {
@@ -162,7 +162,7 @@ fn preconditions(resource: &Resource, old: &Value, options: &Value) -> Result<()
 /// What admission never lets go of.
 fn protected(resource: &Resource, name: &str) -> Result<(), Failure> {
     let forever = ["default", "kube-system", "kube-public"];
-    if resource.plural == "namespaces" && forever.contains(&name) {
+    if resource.is(&resources::NAMESPACES) && forever.contains(&name) {
         return Err(Failure::forbidden(
             resource,
             name,
@@ -170,7 +170,7 @@ fn protected(resource: &Resource, name: &str) -> Result<(), Failure> {
         ));
     }
     let system = ["system-cluster-critical", "system-node-critical"];
-    if resource.plural == "priorityclasses" && system.contains(&name) {
+    if resource.is(&resources::PRIORITY_CLASSES) && system.contains(&name) {
         return Err(Failure::forbidden(
             resource,
             name,
@@ -205,11 +205,7 @@ fn finalizers(_resource: &Resource, old: &Value, options: &Value) -> Vec<String>
 }
 
 /// DELETE of a collection.
-pub async fn delete_collection(
-    context: &Context,
-    resource: &'static Resource,
-    bytes: &[u8],
-) -> Answer {
+pub async fn delete_collection(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
     let options = options::deletion(context, bytes)?;
     let selection = Selection::from(context, resource)?;
     let cache = context.app.fresh(resource).await?;

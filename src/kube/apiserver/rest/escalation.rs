@@ -27,7 +27,7 @@ pub async fn check(
     if resource.group != RBAC || masters || old.is_some_and(|old| only_for_collection(old, new)) {
         return Ok(());
     }
-    match resource.plural {
+    match resource.plural.as_str() {
         "roles" | "clusterroles" => role(context, resource, old, new).await,
         _ => binding(context, resource, new).await,
     }
@@ -58,7 +58,13 @@ async fn role(
     new: &Value,
 ) -> Result<(), Failure> {
     let info = &context.info;
-    if allowed(context, "escalate", resource, &info.namespace, &info.name) {
+    if allowed(
+        context,
+        "escalate",
+        [RBAC, &resource.plural],
+        &info.namespace,
+        &info.name,
+    ) {
         return Ok(());
     }
     let refuse = |why: &str| Failure::forbidden(resource, object::name(new), why);
@@ -81,17 +87,14 @@ async fn role(
 
 async fn binding(context: &Context, resource: &Resource, new: &Value) -> Result<(), Failure> {
     let (kind, name) = (text(new, "roleRef.kind"), text(new, "roleRef.name"));
-    let plural = match kind {
-        "Role" => "roles",
-        "ClusterRole" => "clusterroles",
+    let roles = match kind {
+        "Role" => &resources::ROLES,
+        "ClusterRole" => &resources::CLUSTER_ROLES,
         // Validation, which comes next, has better words for it than the reference.
         _ => return Ok(()),
     };
-    let Some(roles) = resources::by_group_resource(RBAC, plural) else {
-        return Ok(());
-    };
     let namespace = &context.info.namespace;
-    if allowed(context, "bind", roles, namespace, name) {
+    if allowed(context, "bind", [RBAC, &roles.plural], namespace, name) {
         return Ok(());
     }
     let Some((role, _)) = context.app.read(roles, namespace, name).await? else {
@@ -106,14 +109,14 @@ async fn binding(context: &Context, resource: &Resource, new: &Value) -> Result<
 fn allowed(
     context: &Context,
     verb: &str,
-    resource: &Resource,
+    [group, plural]: [&str; 2],
     namespace: &str,
     name: &str,
 ) -> bool {
     let wanted = Attributes {
         verb: verb.to_owned(),
-        group: resource.group.to_owned(),
-        resource: resource.plural.to_owned(),
+        group: group.to_owned(),
+        resource: plural.to_owned(),
         namespace: namespace.to_owned(),
         name: name.to_owned(),
         ..Attributes::default()
@@ -132,15 +135,13 @@ struct Held {
 impl Held {
     async fn of(context: &Context, asked: &Resource) -> Result<Held, Failure> {
         // Rights that were given or taken a moment ago count.
-        for plural in [
-            "clusterroles",
-            "clusterrolebindings",
-            "roles",
-            "rolebindings",
+        for resource in [
+            &resources::CLUSTER_ROLES,
+            &resources::CLUSTER_ROLE_BINDINGS,
+            &resources::ROLES,
+            &resources::ROLE_BINDINGS,
         ] {
-            if let Some(resource) = resources::by_group_resource(RBAC, plural) {
-                context.app.fresh(resource).await?;
-            }
+            context.app.fresh(resource).await?;
         }
         let (mut rules, mut missing) = (Vec::new(), Vec::new());
         context.app.authorizer.visit(
@@ -188,7 +189,7 @@ pub fn signer(
     old: &Value,
     new: &Value,
 ) -> Result<(), Failure> {
-    if resource.plural != "certificatesigningrequests" {
+    if !resource.is(&resources::CERTIFICATE_SIGNING_REQUESTS) {
         return Ok(());
     }
     let same = |path: &str| object::at(old, path) == object::at(new, path);
@@ -201,13 +202,10 @@ pub fn signer(
     let of_domain = name
         .split_once('/')
         .map_or(String::new(), |(domain, _)| format!("{domain}/*"));
-    let signers = Resource {
-        plural: "signers",
-        ..*resource
-    };
+    let signers = [&resource.group, "signers"];
     let may = [name, &of_domain]
         .iter()
-        .any(|name| allowed(context, verb, &signers, "", name));
+        .any(|name| allowed(context, verb, signers, "", name));
     if may {
         return Ok(());
     }

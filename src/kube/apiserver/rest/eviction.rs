@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use kube_api::object::{self, at, int, set, text};
-use kube_api::resources::Resource;
+use kube_api::resources::{self, Resource};
 use kube_api::selector::LabelSelector;
 use serde_json::{Value, json};
 
@@ -25,10 +25,7 @@ pub async fn allow(context: &Context, pod: &Value) -> Result<(), Failure> {
         text(pod, "status.phase"),
         "Succeeded" | "Failed" | "Pending"
     );
-    let Some(budgets) = kube_api::resources::by_group_resource("policy", "poddisruptionbudgets")
-    else {
-        return Ok(());
-    };
+    let budgets = &resources::POD_DISRUPTION_BUDGETS;
     if over || object::deleting(pod) {
         return Ok(());
     }
@@ -57,7 +54,7 @@ pub async fn allow(context: &Context, pod: &Value) -> Result<(), Failure> {
 /// Takes one disruption off the budget as it is now.
 async fn take(
     context: &Context,
-    budgets: &'static Resource,
+    budgets: &Resource,
     name: &str,
     pod: &Value,
 ) -> Result<(), Failure> {

@@ -21,14 +21,12 @@ pub async fn admit(
     resource: &Resource,
     object: &mut Value,
 ) -> Result<(), Failure> {
-    let Some(ranges) = resources::by_group_resource("", "limitranges") else {
-        return Ok(());
-    };
+    let ranges = &resources::LIMIT_RANGES;
     let cache = context.app.fresh(ranges).await?;
     let ranges = cache
         .list(&ranges.key_prefix(&context.info.namespace))
         .items;
-    if resource.plural == "pods" {
+    if resource.is(&resources::PODS) {
         for range in &ranges {
             fill(object, list(range, "spec.limits"));
         }
@@ -36,7 +34,7 @@ pub async fn admit(
     for range in &ranges {
         let mut wrong = Vec::new();
         for limit in list(range, "spec.limits") {
-            match (resource.plural, text(limit, "type")) {
+            match (resource.plural.as_str(), text(limit, "type")) {
                 ("pods", "Container") => {
                     for container in containers(object) {
                         let amounts = |kind: &str| amounts(at(container, "resources"), kind);

@@ -9,7 +9,7 @@ use kube_api::object;
 use kube_api::resources::Resource;
 use serde_json::{Value, json};
 
-use super::{Answer, Context, Selection, formatted, present};
+use super::{Answer, Context, Selection, formatted};
 use crate::app::now;
 use crate::request::Shape;
 use crate::status::Failure;
@@ -190,9 +190,9 @@ fn shape(
 ) -> http::Response<super::Body> {
     let value = match &context.accept.shape {
         Shape::Table(version) => {
-            let objects: Vec<Value> = items.iter().map(|o| present(resource, o)).collect();
+            let objects: Vec<Value> = items.iter().map(|o| resource.to_served(o)).collect();
             let include = context.query.get("includeObject").unwrap_or("Metadata");
-            kube_api::table::table(resource, &objects, meta, include, version, now())
+            kube_api::table::table(&resource.printer, &objects, meta, include, version, now())
         }
         Shape::Metadata(version) => {
             let items: Vec<Value> = items
@@ -207,7 +207,7 @@ fn shape(
             let items: Vec<Value> = items
                 .iter()
                 .map(|o| {
-                    let mut object = present(resource, o);
+                    let mut object = resource.to_served(o);
                     if let Some(map) = object.as_object_mut() {
                         map.remove("kind");
                         map.remove("apiVersion");

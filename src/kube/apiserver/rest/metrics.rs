@@ -4,7 +4,6 @@
 use std::fmt::Write as _;
 
 use futures_util::future::join_all;
-use kube_api::resources::{RESOURCES, Resource};
 
 use super::Context;
 
@@ -47,24 +46,14 @@ fn family(out: &mut String, name: &str, about: &str) {
 
 /// The number of objects of every stored resource, by name.
 async fn stored(context: &Context) -> Vec<(String, i64)> {
-    let counted = RESOURCES
-        .iter()
-        .filter(|r| r.stored() && !r.is_second_form())
-        .map(|resource| async {
-            let count = context.app.etcd.count(&resource.key_prefix("")).await;
-            (qualified(resource), count.unwrap_or(-1))
-        });
+    let resources = context.app.kinds.current().stored();
+    let counted = resources.iter().map(|resource| async {
+        let count = context.app.etcd.count(&resource.key_prefix("")).await;
+        (resource.qualified(), count.unwrap_or(-1))
+    });
     let mut counted = join_all(counted).await;
     counted.sort();
     counted
-}
-
-fn qualified(resource: &Resource) -> String {
-    if resource.group.is_empty() {
-        resource.plural.to_owned()
-    } else {
-        format!("{}.{}", resource.plural, resource.group)
-    }
 }
 
 /// What the kernel says of this process; what it does not say is left out.

@@ -3,20 +3,22 @@
 use std::collections::BTreeMap;
 
 use http::HeaderMap;
+use kube_api::resources::Registry;
 use serde_json::{Map, Value, json};
+use sha2::{Digest, Sha256};
 
 use super::{Answer, body, json_response};
 use crate::protobuf::{message, string};
 use crate::status::Failure;
 
 /// Answers a path below `/openapi/`.
-pub fn openapi(headers: &HeaderMap, path: &str) -> Answer {
+pub fn openapi(registry: &Registry, headers: &HeaderMap, path: &str) -> Answer {
     if path == "/openapi/v2" {
         let accept = headers
             .get("accept")
             .and_then(|v| v.to_str().ok())
             .unwrap_or("");
-        let document = kube_api::openapi::v2();
+        let document = kube_api::openapi::v2(registry);
         if accept.contains("proto-openapi.spec.v2") && !accept.contains("json") {
             let mut response = http::Response::new(body(encode(&document)));
             let media = http::HeaderValue::from_static(
@@ -28,21 +30,21 @@ pub fn openapi(headers: &HeaderMap, path: &str) -> Answer {
         return Ok(json_response(200, &document));
     }
     if path == "/openapi/v3" {
-        let paths: BTreeMap<String, Value> = kube_api::openapi::v3_index()
+        let paths: BTreeMap<String, Value> = kube_api::openapi::v3_index(registry)
             .into_iter()
-            .map(|(name, _, _)| {
-                let url = format!("/openapi/v3/{name}?hash={}", kube_api::openapi::VERSION);
+            .map(|(name, group, version)| {
+                let url = format!("/openapi/v3/{name}?hash={}", hash(registry, group, version));
                 (name, json!({"serverRelativeURL": url}))
             })
             .collect();
         return Ok(json_response(200, &json!({"paths": paths})));
     }
     let name = path.strip_prefix("/openapi/v3/").unwrap_or("");
-    let found = kube_api::openapi::v3_index()
+    let found = kube_api::openapi::v3_index(registry)
         .into_iter()
         .find(|(n, _, _)| n == name);
     found
-        .and_then(|(_, group, version)| kube_api::openapi::v3(&group, &version))
+        .and_then(|(_, group, version)| kube_api::openapi::v3(registry, group, version))
         .map(|document| json_response(200, &document))
         .ok_or_else(Failure::no_such_path)
 }
@@ -82,6 +84,19 @@ fn encode(document: &Value) -> Vec<u8> {
     let definitions = document["definitions"].as_object().unwrap_or(&empty);
     message(&mut out, 9, &named_schemas(definitions));
     out
+}
+
+/// Clients cache a document by this. Those of built-in kinds change only with the version.
+fn hash(registry: &Registry, group: &str, version: &str) -> String {
+    if registry
+        .in_version(group, version)
+        .iter()
+        .all(|kind| kind.is_builtin())
+    {
+        return kube_api::openapi::VERSION.to_owned();
+    }
+    let document = kube_api::openapi::v3(registry, group, version).unwrap_or_default();
+    format!("{:X}", Sha256::digest(document.to_string()))
 }
 
 const KIND: &str = "x-kubernetes-group-version-kind";

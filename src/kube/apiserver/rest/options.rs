@@ -4,7 +4,6 @@
 //! Source: apimachinery `apis/meta/v1/validation` (0.37).
 
 use kube_api::object::{self, list, set, text};
-use kube_api::resources::{RESOURCES, Resource};
 use kube_api::validate::FieldError;
 use serde_json::{Value, json};
 
@@ -20,12 +19,7 @@ fn refuse(kind: &'static str, errors: &[FieldError]) -> Result<(), Failure> {
     if errors.is_empty() {
         return Ok(());
     }
-    let options = Resource {
-        group: "meta.k8s.io",
-        kind,
-        ..RESOURCES[0]
-    };
-    Err(Failure::invalid(&options, kind, "", errors))
+    Err(Failure::invalid_kind("meta.k8s.io", kind, "", errors))
 }
 
 fn dry_run(values: &Value) -> Option<FieldError> {
@@ -97,10 +91,8 @@ pub fn deletion(context: &Context, bytes: &[u8]) -> Result<Value, Failure> {
                 "no kind \"{kind}\" is registered for version \"{version}\" in scheme \"pkg/runtime/scheme.go:111\""
             )));
         }
-        if let Some(shape) = kube_api::schema::delete_options() {
-            kube_api::schema::decode_as(&shape, &mut options)
-                .map_err(|error| Failure::bad_request(error.to_string()))?;
-        }
+        kube_api::schema::decode_as(&kube_api::schema::delete_options(), &mut options)
+            .map_err(|error| Failure::bad_request(error.to_string()))?;
         options
     };
     check_deletion(&options)?;

@@ -2,7 +2,6 @@
 
 use kube_api::object::{self, set};
 use kube_api::resources::Resource;
-use kube_api::schema;
 use serde_json::{Value, json};
 
 use super::create::strictness;
@@ -10,7 +9,17 @@ use super::update::change;
 use super::{Answer, Context, warn};
 use crate::status::Failure;
 
-const TYPES: &str = "application/json-patch+json, application/merge-patch+json, application/strategic-merge-patch+json, application/apply-patch+yaml";
+fn unsupported_type(resource: &Resource) -> Failure {
+    let strategic = if resource.is_builtin() {
+        "application/strategic-merge-patch+json, "
+    } else {
+        ""
+    };
+    let types = format!(
+        "application/json-patch+json, application/merge-patch+json, {strategic}application/apply-patch+yaml"
+    );
+    Failure::unsupported_media(415, "UnsupportedMediaType", &types)
+}
 
 fn patch_failure(error: kube_api::patch::PatchError) -> Failure {
     match error {
@@ -25,7 +34,7 @@ fn patch_failure(error: kube_api::patch::PatchError) -> Failure {
 }
 
 /// PATCH of an object or one of its subresources.
-pub async fn patch(context: &Context, resource: &'static Resource, bytes: &[u8]) -> Answer {
+pub async fn patch(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
     let apply = context.content_type == "application/apply-patch+yaml";
     let patch: Value = if apply {
         let text = String::from_utf8_lossy(bytes);
@@ -44,7 +53,7 @@ pub async fn patch(context: &Context, resource: &'static Resource, bytes: &[u8])
     let kind = context.content_type.clone();
     let mut warnings = Vec::new();
     let mut make = |old: &Value| {
-        let shown = super::present(resource, old);
+        let shown = resource.to_served(old);
         let patched = apply_form(resource, &kind, &shown, &patch)?;
         // Strategic merge patches can't change what an object is; of others it is refused.
         let strategic = kind == "application/strategic-merge-patch+json";
@@ -58,7 +67,7 @@ pub async fn patch(context: &Context, resource: &'static Resource, bytes: &[u8])
         };
         let (decoded, unknown) = redecode(context, resource, &shown, patched, &told)?;
         warnings = unknown;
-        Ok(super::kept(resource, decoded))
+        Ok(resource.to_stored(decoded))
     };
     let changed = change(context, resource, true, &mut make).await?;
     let mut response = context.object(resource, 200, &changed)?;
@@ -84,16 +93,11 @@ pub fn apply_form(
             kube_api::patch::json_patch_served(old, patch).map_err(patch_failure)
         }
         "application/merge-patch+json" => Ok(kube_api::patch::merge_patch(old, patch)),
-        "application/strategic-merge-patch+json" => {
-            let root = schema::root(resource)
-                .ok_or_else(|| Failure::unsupported_media(415, "UnsupportedMediaType", TYPES))?;
+        "application/strategic-merge-patch+json" if resource.is_builtin() => {
+            let root = resource.shape().ok_or_else(|| unsupported_type(resource))?;
             kube_api::patch::strategic_merge(old, patch, &root).map_err(patch_failure)
         }
-        _ => Err(Failure::unsupported_media(
-            415,
-            "UnsupportedMediaType",
-            TYPES,
-        )),
+        _ => Err(unsupported_type(resource)),
     }
 }
 
@@ -101,7 +105,7 @@ pub fn apply_form(
 fn another_kind(resource: &Resource, patched: &Value) -> Option<String> {
     let own = resource.api_version();
     let kind = match object::text(patched, "kind") {
-        "" => resource.kind,
+        "" => resource.kind.as_str(),
         kind => kind,
     };
     let version = match object::text(patched, "apiVersion") {
@@ -111,31 +115,29 @@ fn another_kind(resource: &Resource, patched: &Value) -> Option<String> {
     if kind == resource.kind && version == own {
         return None;
     }
-    Some(match kube_api::resources::by_kind(version, kind) {
-        None => format!(
-            "no kind \"{kind}\" is registered for version \"{version}\" in scheme \"pkg/runtime/scheme.go:111\""
-        ),
-        Some(other) => {
-            let package = match resource.group.split('.').next() {
-                None | Some("") => "core",
-                Some(package) => package,
-            };
-            format!(
-                "converting ({}.{kind}) to ({package}.{}): unknown conversion",
-                other.version, resource.kind
-            )
-        }
-    })
+    Some(
+        match kube_api::resources::Registry::builtin().by_kind(version, kind) {
+            None => format!(
+                "no kind \"{kind}\" is registered for version \"{version}\" in scheme \"pkg/runtime/scheme.go:111\""
+            ),
+            Some(other) => {
+                let package = match resource.group.split('.').next() {
+                    None | Some("") => "core",
+                    Some(package) => package,
+                };
+                format!(
+                    "converting ({}.{kind}) to ({package}.{}): unknown conversion",
+                    other.version, resource.kind
+                )
+            }
+        },
+    )
 }
 
 /// The refusal of a patch after which there is no valid object.
 fn no_object(told: &str, why: &str) -> Failure {
-    let nameless = Resource {
-        group: "",
-        ..kube_api::resources::RESOURCES[0]
-    };
     let error = kube_api::validate::FieldError::invalid("patch", &json!(told), why);
-    let mut failure = Failure::invalid(&nameless, "", "", &[error]);
+    let mut failure = Failure::invalid_kind("", "", "", &[error]);
     failure.details = json!({"causes": failure.details["causes"]});
     failure
 }
@@ -153,7 +155,8 @@ fn redecode(
         "{} in version \"{}\" cannot be handled as a {}",
         resource.kind, resource.version, resource.kind
     );
-    let unknown = schema::decode(resource, &mut patched)
+    let unknown = resource
+        .decode(&mut patched)
         .map_err(|error| no_object(told, &error.to_string()))?;
     let warnings = strictness(context, &handled, &unknown)?;
     if object::name(&patched) != object::name(old) {
@@ -175,14 +178,14 @@ fn redecode(
 }
 
 /// Server-side apply.
-async fn apply(context: &Context, resource: &'static Resource, mut patch: Value) -> Answer {
+async fn apply(context: &Context, resource: &Resource, mut patch: Value) -> Answer {
     let manager = context.query.get("fieldManager").unwrap_or("").to_string();
     let force = context.query.truth("force");
     let warnings = super::create::decode(context, resource, &mut patch)?;
     if !object::list(&patch, "metadata.managedFields").is_empty() {
         return Err(Failure::bad_request("metadata.managedFields must be nil"));
     }
-    let mut patch = super::kept(resource, patch);
+    let mut patch = resource.to_stored(patch);
     let (namespace, name) = (&context.info.namespace, &context.info.name);
     if context.app.read(resource, namespace, name).await?.is_none() {
         // Who may patch need not be allowed to create.

@@ -75,7 +75,7 @@ fn container(context: &Context, pod: &Value) -> Result<String, Failure> {
 /// GET of `…/log`, GET and POST of `…/exec`, `…/attach`, `…/portforward`.
 pub async fn to_kubelet(
     context: &Context,
-    resource: &'static Resource,
+    resource: &Resource,
     request: Request<Incoming>,
 ) -> Answer {
     let (namespace, name) = (&context.info.namespace, &context.info.name);
@@ -97,7 +97,7 @@ pub async fn to_kubelet(
             "pod {name} does not have a host assigned"
         )));
     }
-    let nodes = resources::by_path("", "v1", "nodes").unwrap_or(resource);
+    let nodes = &resources::NODES;
     let Some(node) = context.app.lookup(nodes, "", node_name).await? else {
         return Err(Failure::not_found(nodes, node_name));
     };

@@ -17,7 +17,7 @@ pub async fn check(
 ) -> Result<(), Failure> {
     const WHY: &str = "only dynamically provisioned pvc can be resized and the storageclass that provisions the pvc must support resize";
     let size = |claim| Quantity::parse(text(claim, "spec.resources.requests.storage"));
-    if resource.plural != "persistentvolumeclaims" || size(new) <= size(old) {
+    if !resource.is(&resources::PERSISTENT_VOLUME_CLAIMS) || size(new) <= size(old) {
         return Ok(());
     }
     if text(old, "status.phase") != "Bound" {
@@ -28,9 +28,14 @@ pub async fn check(
         "" => text(new, "spec.storageClassName"),
         class => class,
     };
-    let found = match resources::by_group_resource("storage.k8s.io", "storageclasses") {
-        Some(classes) if !class.is_empty() => context.app.lookup(classes, "", class).await?,
-        _ => None,
+    let found = match class {
+        "" => None,
+        _ => {
+            context
+                .app
+                .lookup(&resources::STORAGE_CLASSES, "", class)
+                .await?
+        }
     };
     if found.is_some_and(|class| flag(&class, "allowVolumeExpansion")) {
         return Ok(());

@@ -12,10 +12,10 @@ use crate::authz::Attributes;
 use crate::status::Failure;
 
 /// POST of a review.
-pub async fn review(context: &Context, resource: &'static Resource, bytes: &[u8]) -> Answer {
+pub async fn review(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
     let mut object = parse(context, bytes)?;
     decode(context, resource, &mut object)?;
-    match resource.kind {
+    match resource.kind.as_str() {
         "SelfSubjectAccessReview" => access(context, &mut object, &context.user)?,
         "SubjectAccessReview" | "LocalSubjectAccessReview" => {
             let user = user_of(&object);

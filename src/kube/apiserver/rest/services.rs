@@ -102,7 +102,7 @@ pub async fn allocate(
     if kind == "ExternalName" {
         return Ok(());
     }
-    let services = resources::by_path("", "v1", "services").unwrap_or(&resources::RESOURCES[0]);
+    let services = &resources::SERVICES;
     let cache = context.app.fresh(services).await?;
     let others = cache.list("/registry/services/specs/").items;
     let own = |other: &Value| object::key(other) == object::key(service);
@@ -113,7 +113,7 @@ pub async fn allocate(
         .collect();
     let network = context.app.settings.service_network;
     let name = object::name(service).to_string();
-    let refuse = |error: FieldError| Failure::invalid(resource, resource.kind, &name, &[error]);
+    let refuse = |error: FieldError| Failure::invalid(resource, &name, &[error]);
     match text(service, "spec.clusterIP") {
         "None" => {}
         "" => {

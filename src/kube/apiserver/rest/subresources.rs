@@ -14,7 +14,7 @@ use crate::app::{now, uuid};
 use crate::status::{self, Failure};
 
 /// The `Scale` of a workload.
-fn scale_of(resource: &Resource, object: &Value) -> Value {
+fn scale_of(object: &Value) -> Value {
     let selector = at(object, "spec.selector");
     let labels = selector.get("matchLabels").unwrap_or(selector);
     let mut parts: Vec<String> = labels
@@ -37,7 +37,6 @@ fn scale_of(resource: &Resource, object: &Value) -> Value {
             _ => format!("!{key}"),
         });
     }
-    let _ = resource;
     let meta = |field: &str| at(object, &format!("metadata.{field}")).clone();
     json!({"kind": "Scale", "apiVersion": "autoscaling/v1",
         "metadata": {"name": meta("name"), "namespace": meta("namespace"), "uid": meta("uid"),
@@ -50,7 +49,7 @@ fn scale_of(resource: &Resource, object: &Value) -> Value {
 /// GET, PUT and PATCH of `…/scale`.
 pub async fn scale(
     context: &Context,
-    resource: &'static Resource,
+    resource: &Resource,
     method: &Method,
     bytes: &[u8],
 ) -> Answer {
@@ -58,11 +57,7 @@ pub async fn scale(
     if *method == Method::GET {
         let found = context.app.read(resource, namespace, name).await?;
         let (object, _) = found.ok_or_else(|| Failure::not_found(resource, name))?;
-        return Ok(formatted(
-            200,
-            &scale_of(resource, &object),
-            context.accept.yaml,
-        ));
+        return Ok(formatted(200, &scale_of(&object), context.accept.yaml));
     }
     let patch: Value = if context.content_type == "application/apply-patch+yaml" {
         let text = String::from_utf8_lossy(bytes);
@@ -84,7 +79,7 @@ pub async fn scale(
     let version = object::resource_version(&patch).to_string();
     let retry = version.is_empty() || !put;
     let mut make = |old: &Value| {
-        let current = scale_of(resource, old);
+        let current = scale_of(old);
         let wanted = if put {
             patch.clone()
         } else if context.content_type == "application/json-patch+json" {
@@ -108,11 +103,12 @@ pub async fn scale(
                 &json!(replicas),
                 "must be greater than or equal to 0",
             );
-            let mut failure = Failure::invalid(resource, "Scale", name, &[error]);
-            failure.message = failure
-                .message
-                .replace(&format!("Scale.{}", resource.group), "Scale.autoscaling");
-            return Err(failure);
+            return Err(Failure::invalid_kind(
+                "autoscaling",
+                "Scale",
+                name,
+                &[error],
+            ));
         }
         let mut new = old.clone();
         set(&mut new, "spec.replicas", json!(replicas));
@@ -125,15 +121,11 @@ pub async fn scale(
         Ok(new)
     };
     let changed = change(context, resource, retry, &mut make).await?;
-    Ok(formatted(
-        200,
-        &scale_of(resource, &changed),
-        context.accept.yaml,
-    ))
+    Ok(formatted(200, &scale_of(&changed), context.accept.yaml))
 }
 
 /// POST of `pods/<name>/binding`: the scheduler's word.
-pub async fn bind(context: &Context, resource: &'static Resource, bytes: &[u8]) -> Answer {
+pub async fn bind(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
     let binding = parse(context, bytes)?;
     let node = text(&binding, "target.name").to_string();
     let name = context.info.name.clone();
@@ -205,7 +197,7 @@ pub fn set_condition(object: &mut Value, condition: Value) {
 /// Like [`change`], but without the split of spec and status and without validation.
 async fn write_whole(
     context: &Context,
-    resource: &'static Resource,
+    resource: &Resource,
     make: &mut super::update::Make<'_>,
 ) -> Result<Value, Failure> {
     let (namespace, name) = (&context.info.namespace, &context.info.name);
@@ -236,7 +228,7 @@ async fn write_whole(
 }
 
 /// POST of `pods/<name>/eviction`.
-pub async fn evict(context: &Context, resource: &'static Resource, bytes: &[u8]) -> Answer {
+pub async fn evict(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
     let eviction = parse(context, bytes)?;
     let (namespace, name) = (&context.info.namespace, &context.info.name);
     let found = context.app.read(resource, namespace, name).await?;
@@ -257,7 +249,7 @@ pub async fn evict(context: &Context, resource: &'static Resource, bytes: &[u8])
 }
 
 /// POST of `serviceaccounts/<name>/token`.
-pub async fn token(context: &Context, resource: &'static Resource, bytes: &[u8]) -> Answer {
+pub async fn token(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
     let mut request = parse(context, bytes)?;
     let (namespace, name) = (&context.info.namespace, &context.info.name);
     let found = context.app.read(resource, namespace, name).await?;
@@ -265,17 +257,17 @@ pub async fn token(context: &Context, resource: &'static Resource, bytes: &[u8])
     let tokens = &context.app.authenticator.tokens;
     let wanted = object::int(&request, "spec.expirationSeconds").unwrap_or(3600);
     if wanted < 600 {
-        let probe = Resource {
-            kind: "TokenRequest",
-            group: "authentication.k8s.io",
-            ..*resource
-        };
         let error = FieldError::invalid(
             "spec.expirationSeconds",
             &json!(wanted),
             "may not specify a duration less than 10 minutes",
         );
-        return Err(Failure::invalid(&probe, "TokenRequest", "", &[error]));
+        return Err(Failure::invalid_kind(
+            "authentication.k8s.io",
+            "TokenRequest",
+            "",
+            &[error],
+        ));
     }
     let limit = context.app.settings.max_token_seconds;
     let seconds = if limit > 0 { wanted.min(limit) } else { wanted };

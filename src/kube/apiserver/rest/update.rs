@@ -1,21 +1,21 @@
 //! PUT, and the common end of every change of an object that exists.
 
 use kube_api::object::{self, at, set};
-use kube_api::resources::Resource;
+use kube_api::resources::{self, Resource};
 use kube_api::validate::FieldError;
 use serde_json::{Value, json};
 
-use super::create::{check, decode, has_generation, parse};
+use super::create::{decode, parse};
 use super::{Answer, Context, admission, escalation, resize, warn};
 use crate::app::{now, stored};
 use crate::etcd::Written;
 use crate::status::Failure;
 
 /// PUT of an object or of its status.
-pub async fn update(context: &Context, resource: &'static Resource, bytes: &[u8]) -> Answer {
+pub async fn update(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
     let mut object = parse(context, bytes)?;
     let warnings = decode(context, resource, &mut object)?;
-    let object = super::kept(resource, object);
+    let object = resource.to_stored(object);
     let name = &context.info.name;
     match object::name(&object) {
         "" => return Err(Failure::bad_request("name must be provided")),
@@ -49,7 +49,7 @@ pub type Make<'a> = dyn FnMut(&Value) -> Result<Value, Failure> + Send + 'a;
 /// be the current one.
 pub async fn change(
     context: &Context,
-    resource: &'static Resource,
+    resource: &Resource,
     retry: bool,
     make: &mut Make<'_>,
 ) -> Result<Value, Failure> {
@@ -98,7 +98,7 @@ pub async fn change(
                 Written::Lost => return Err(Failure::modified(resource, name)),
             }
         }
-        let lease = if resource.plural == "events" {
+        let lease = if resource.expires {
             context
                 .app
                 .etcd
@@ -164,7 +164,7 @@ fn finished(new: &Value) -> bool {
 /// Fills in what a client can't change, runs defaults, admission and validation.
 async fn prepare<'a>(
     context: &'a Context,
-    resource: &'static Resource,
+    resource: &Resource,
     old: &Value,
     new: &mut Value,
 ) -> Result<Option<tokio::sync::MutexGuard<'a, ()>>, Failure> {
@@ -215,17 +215,17 @@ async fn prepare<'a>(
                 set(new, &path, before);
             }
         }
-        if resource.plural == "certificatesigningrequests" {
+        if resource.is(&resources::CERTIFICATE_SIGNING_REQUESTS) {
             stamp_conditions(old, new);
         }
-    } else if resource.subresources.contains(&"status") {
+    } else if resource.has_subresource("status") {
         keep(new, "status");
     }
     // What was approved stays what it was.
-    if resource.plural == "certificatesigningrequests" {
+    if resource.is(&resources::CERTIFICATE_SIGNING_REQUESTS) {
         keep(new, "spec");
     }
-    if context.info.subresource != "finalize" && resource.plural == "namespaces" {
+    if context.info.subresource != "finalize" && resource.is(&resources::NAMESPACES) {
         let before = at(old, "spec.finalizers").clone();
         if before.is_null() {
             object::remove(new, "spec.finalizers");
@@ -235,15 +235,15 @@ async fn prepare<'a>(
     }
     let mut allocation = None;
     if !status {
-        if resource.plural == "services" {
+        if resource.is(&resources::SERVICES) {
             super::services::keep_addresses(old, new);
         }
-        if !(resource.plural == "namespaces" && context.info.subresource == "finalize") {
-            kube_api::defaults::apply(resource, new);
+        if !(resource.is(&resources::NAMESPACES) && context.info.subresource == "finalize") {
+            resource.apply_defaults(new);
         }
         allocation = admission::on_update(context, resource, old, new).await?;
         escalation::check(context, resource, Some(old), new).await?;
-        if has_generation(resource) && spec_changed(old, new) {
+        if resource.has_generation && spec_changed(old, new) {
             let generation = object::int(old, "metadata.generation").unwrap_or(0) + 1;
             set(new, "metadata.generation", json!(generation));
         }
@@ -251,16 +251,11 @@ async fn prepare<'a>(
     let mut errors: Vec<FieldError> = if status {
         Vec::new()
     } else {
-        check(resource, new, Some(old))
+        resource.validate(new, Some(old))
     };
     finalizers_only_shrink(old, new, &mut errors);
     if !errors.is_empty() {
-        return Err(Failure::invalid(
-            resource,
-            resource.kind,
-            object::name(new),
-            &errors,
-        ));
+        return Err(Failure::invalid(resource, object::name(new), &errors));
     }
     escalation::signer(context, resource, old, new)?;
     resize::check(context, resource, old, new).await?;

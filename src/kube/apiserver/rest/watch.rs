@@ -13,7 +13,7 @@ use tokio::sync::mpsc;
 use tokio_stream::StreamExt;
 use tokio_stream::wrappers::ReceiverStream;
 
-use super::{Answer, Context, Selection, present};
+use super::{Answer, Context, Selection};
 use crate::app::now;
 use crate::cache::{Cache, Change, Event, Subscription};
 use crate::request::Shape;
@@ -23,7 +23,7 @@ use crate::status::Failure;
 const BOOKMARK_EVERY: Duration = Duration::from_secs(60);
 
 struct Watcher {
-    resource: &'static Resource,
+    resource: Arc<Resource>,
     prefix: String,
     selection: Selection,
     shape: Shape,
@@ -34,11 +34,11 @@ struct Watcher {
 }
 
 /// GET with `watch=true`.
-pub async fn watch(context: &Context, resource: &'static Resource) -> Answer {
+pub async fn watch(context: &Context, resource: &Arc<Resource>) -> Answer {
     let selection = Selection::from(context, resource)?;
     let (sender, receiver) = mpsc::channel::<Bytes>(64);
     let mut watcher = Watcher {
-        resource,
+        resource: Arc::clone(resource),
         prefix: resource.key_prefix(&context.info.namespace),
         selection,
         shape: context.accept.shape.clone(),
@@ -100,9 +100,13 @@ pub async fn watch(context: &Context, resource: &'static Resource) -> Answer {
             }
         }
     };
+    let (kinds, resource) = (context.app.kinds.clone(), Arc::clone(resource));
     tokio::spawn(async move {
-        // A watch that runs into its limit simply ends; clients start another one.
-        let _ = tokio::time::timeout(Duration::from_secs(seconds), work).await;
+        // The stream simply ends; clients start another watch.
+        tokio::select! {
+            _ = tokio::time::timeout(Duration::from_secs(seconds), work) => {}
+            () = kinds.removed(&resource) => {}
+        }
     });
     let stream = ReceiverStream::new(receiver).map(|bytes| Ok(Frame::data(bytes)));
     let mut response = http::Response::new(StreamBody::new(stream).boxed_unsync());
@@ -129,14 +133,14 @@ impl Watcher {
 
     async fn emit(&mut self, kind: &str, object: &Value) -> bool {
         let shown = match &self.shape {
-            Shape::Plain => present(self.resource, object),
+            Shape::Plain => self.resource.to_served(object),
             Shape::Metadata(version) => json!({"kind": "PartialObjectMetadata",
                 "apiVersion": format!("meta.k8s.io/{version}"), "metadata": object["metadata"]}),
             Shape::Table(version) => {
                 let meta = json!({"resourceVersion": kube_api::object::resource_version(object)});
-                let objects = [present(self.resource, object)];
+                let objects = [self.resource.to_served(object)];
                 let mut table = kube_api::table::table(
-                    self.resource,
+                    &self.resource.printer,
                     &objects,
                     meta,
                     &self.include,

@@ -136,9 +136,12 @@ async fn resource_types(cx: &Cx, last: &str) -> Vec<String> {
         None => ("", last),
     };
     // Without a server there is nothing to offer.
-    let mut all = mapping::preferred(cx).await.unwrap_or_default();
-    all.retain(|res| res.verbs.contains(&"get"));
-    all.sort_by_key(|res| (res.group, res.plural));
+    let mut all = mapping::discover(cx)
+        .await
+        .map(|all| all.preferred())
+        .unwrap_or_default();
+    all.retain(|res| res.supports("get"));
+    all.sort_by(|a, b| (&a.group, &a.plural).cmp(&(&b.group, &b.plural)));
     all.iter()
         .map(|res| res.qualified())
         .filter(|name| name.starts_with(start))

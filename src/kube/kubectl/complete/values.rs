@@ -71,7 +71,7 @@ pub async fn objects(cx: &Cx, types: &str, start: &str) -> Vec<String> {
         let mut names = Vec::new();
         for word in types.split(',').filter(|word| !word.is_empty()) {
             for res in mapping::by_word(cx, word).await? {
-                let items = source::list_by(cx, res, false, "", "").await?;
+                let items = source::list_by(cx, &res, false, "", "").await?;
                 names.extend(items.into_iter().map(|item| item.name));
             }
         }

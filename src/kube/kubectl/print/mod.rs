@@ -282,7 +282,7 @@ impl<'a> Results<'a> {
     ///
     /// # Errors
     /// A template cannot be evaluated, or standard output be written.
-    pub fn print(&self, res: Res, object: &Value, happened: &str) -> Outcome {
+    pub fn print(&self, res: &Res, object: &Value, happened: &str) -> Outcome {
         let count = self.printed.get();
         self.printed.set(count + 1);
         match &self.format {

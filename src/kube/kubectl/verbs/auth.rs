@@ -131,7 +131,7 @@ async fn resource(cx: &Cx, word: &str) -> (String, String) {
 }
 
 fn warn(cx: &Cx, kind: &str, _: &str) {
-    if let Some(res) = kube_api::resources::by_name(kind)
+    if let Some(res) = kube_api::resources::Registry::builtin().by_name(kind)
         && !res.namespaced
         && !cx.bool("all-namespaces")
     {

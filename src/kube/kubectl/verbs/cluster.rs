@@ -14,6 +14,7 @@ use crate::print::tabwriter::{LIST, TABLE};
 use crate::print::{Format, Results};
 use kube_api::object::{list, text};
 use kube_api::request::Target;
+use kube_api::resources;
 use serde_json::{Value, json};
 use std::io::IsTerminal as _;
 
@@ -31,30 +32,22 @@ pub async fn api_resources(cx: &Cx) -> Outcome {
     }
     let asked = discovery::ask(cx, 1).await;
     let mut all = match asked {
-        Ok(()) => mapping::preferred(cx).await?,
+        Ok(()) => mapping::discover(cx).await?.preferred(),
         Err(_) => Vec::new(),
     };
     let wants_group = cx.flags.given("api-group");
     all.retain(|r| {
         (!wants_group || r.group == cx.text("api-group"))
             && (!cx.flags.given("namespaced") || r.namespaced == cx.bool("namespaced"))
-            && cx
-                .flags
-                .list("verbs")
-                .iter()
-                .all(|verb| r.verbs.contains(verb))
-            && cx
-                .flags
-                .list("categories")
-                .iter()
-                .all(|c| r.categories.contains(c))
+            && cx.flags.list("verbs").iter().all(|verb| r.supports(verb))
+            && cx.flags.list("categories").iter().all(|c| r.in_category(c))
             && !r.verbs.is_empty()
     });
     // Core resources first, then by group and name.
     match cx.text("sort-by") {
-        "name" => all.sort_by_key(|r| r.plural),
-        "kind" => all.sort_by_key(|r| r.kind),
-        _ => all.sort_by_key(|r| (r.group, r.plural)),
+        "name" => all.sort_by(|a, b| a.plural.cmp(&b.plural)),
+        "kind" => all.sort_by(|a, b| a.kind.cmp(&b.kind)),
+        _ => all.sort_by(|a, b| (&a.group, &a.plural).cmp(&(&b.group, &b.plural))),
     }
     let mut rows = String::new();
     if output != "name" && !cx.bool("no-headers") {
@@ -364,7 +357,7 @@ pub async fn certificate(cx: &Cx) -> Outcome {
     if names.is_empty() {
         return fail("one or more CSRs must be specified as <name> or -f <filename>");
     }
-    let res = super::create::known("certificates.k8s.io/v1", "CertificateSigningRequest")?;
+    let res = &resources::CERTIFICATE_SIGNING_REQUESTS;
     let results = Results::new(cx)?;
     let (kind, reason, message, happened) = if approve {
         (

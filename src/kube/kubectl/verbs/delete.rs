@@ -5,7 +5,6 @@
 use super::until;
 use crate::cx::{Cx, say};
 use crate::error::{Error, Outcome, fail};
-use crate::mapping;
 use crate::print::{DryRun, dry_run, with_dry_run};
 use crate::source::{self, Item, Wanted};
 use http::Method;
@@ -196,7 +195,7 @@ fn announce(cx: &Cx, item: &Item, options: &Options) -> Outcome {
     };
     say(format!(
         "{} \"{}\" {forced}{suffix}",
-        mapping::kind_group(item.res),
+        item.res.printed(),
         item.name
     ))
 }

@@ -11,6 +11,7 @@ use crate::source::{self, Item};
 use futures_util::future::join_all;
 use kube_api::object::{controller_of, list, name, namespace, text};
 use kube_api::request::Target;
+use kube_api::resources;
 use serde_json::{Value, json};
 use std::time::Duration;
 use tokio::time::Instant;
@@ -202,7 +203,7 @@ async fn one(cx: &Cx, pod: &Value, dry_run: DryRun, limit: &Limit) -> Outcome {
     if dry_run != DryRun::None {
         return Ok(());
     }
-    let res = super::create::known("v1", "Pod")?;
+    let res = &resources::PODS;
     let item = source::fetched(res, pod.clone());
     let left = limit.end.saturating_duration_since(Instant::now());
     let gone = until::gone(cx, &item, kube_api::object::uid(&item.object), left).await;

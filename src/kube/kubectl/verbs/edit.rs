@@ -44,7 +44,7 @@ pub async fn chosen(cx: &Cx) -> Outcome<Vec<Item>> {
         && !cx.flags.given("filename")
     {
         discovery::ensure(cx, 5).await?;
-        return source::list(cx, crate::mapping::by_name(cx, kind).await?, false).await;
+        return source::list(cx, &crate::mapping::by_name(cx, kind).await?, false).await;
     }
     let wanted = Wanted {
         by_selector: true,
@@ -104,7 +104,7 @@ async fn one(cx: &Cx, item: &Item, results: &Results<'_>) -> Outcome {
             }
             Ok(Some(after)) => {
                 let _ = std::fs::remove_file(&path);
-                return results.print(item.res, &after, "edited");
+                return results.print(&item.res, &after, "edited");
             }
             Err(e @ Error::Unreached(..)) => {
                 eprintln!(
@@ -208,7 +208,7 @@ async fn save(cx: &Cx, item: &Item, original: &Value, edited: &str) -> Outcome<O
         }
     }
     record(cx, &mut edited);
-    let shape = kube_api::schema::root(item.res);
+    let shape = item.res.shape();
     let mut patch = kube_api::threeway::patch(original, &edited, original, shape.as_deref());
     if patch == json!({}) {
         return Ok(None);

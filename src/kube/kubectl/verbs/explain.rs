@@ -36,7 +36,7 @@ pub async fn run(cx: &Cx) -> Outcome {
         .client()?
         .get(&format!("/openapi/v3/{prefix}/{}", res.version))
         .await?;
-    let page = page(&document, res, &fields, cx.bool("recursive"))?;
+    let page = page(&document, &res, &fields, cx.bool("recursive"))?;
     put(&page)
 }
 
@@ -48,8 +48,8 @@ async fn resolve(cx: &Cx, path: &str) -> Outcome<(Res, Vec<String>)> {
     // The longest prefix that names a resource with its group wins.
     for length in (1..=parts.len()).rev() {
         let word = parts[..length].join(".");
-        let found = match kube_api::resources::by_name(&word) {
-            Some(found) => Some(found),
+        let found = match kube_api::resources::Registry::builtin().by_name(&word) {
+            Some(found) => Some(found.clone()),
             None if length == 1 => match mapping::by_name(cx, &word).await {
                 Ok(found) => Some(found),
                 Err(Error::Message(message)) => return Err(Error::Verbatim(message)),
@@ -64,7 +64,7 @@ async fn resolve(cx: &Cx, path: &str) -> Outcome<(Res, Vec<String>)> {
                 .iter()
                 .find(|r| r.plural == found.plural && r.api_version() == version)
             {
-                Some(other) => found = *other,
+                Some(other) => found = other.clone(),
                 None => {
                     let name = format!("{version}, Resource={}", found.plural);
                     return fail(match all.iter().any(|r| r.api_version() == version) {
@@ -82,7 +82,7 @@ async fn resolve(cx: &Cx, path: &str) -> Outcome<(Res, Vec<String>)> {
     fail("invalid jsonpath syntax, first node must be field node")
 }
 
-fn page(document: &Value, res: Res, fields: &[String], recursive: bool) -> Outcome<String> {
+fn page(document: &Value, res: &Res, fields: &[String], recursive: bool) -> Outcome<String> {
     let mut out = String::new();
     if !res.group.is_empty() {
         out.push_str(&format!("GROUP:      {}\n", res.group));

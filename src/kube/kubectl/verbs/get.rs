@@ -5,7 +5,7 @@
 use crate::cx::{Cx, put, put_bytes};
 use crate::error::{Error, Outcome, fail};
 use crate::flags::usage;
-use crate::mapping::{self, Res};
+use crate::mapping::Res;
 use crate::print::table::{self, Options};
 use crate::print::tabwriter::TABLE;
 use crate::print::{Format, sort};
@@ -99,7 +99,7 @@ async fn queries(cx: &Cx) -> Outcome<Vec<Query>> {
     let everywhere = cx.bool("all-namespaces");
     let selector = !cx.text("selector").is_empty() || !cx.text("field-selector").is_empty();
     let from_item = |item: &Item| Query {
-        res: item.res,
+        res: item.res.clone(),
         namespace: item.namespace.clone(),
         name: item.name.clone(),
     };
@@ -142,7 +142,7 @@ async fn queries(cx: &Cx) -> Outcome<Vec<Query>> {
             Ok(kinds
                 .into_iter()
                 .map(|res| Query {
-                    res,
+                    res: res.clone(),
                     namespace: if res.namespaced && !everywhere {
                         namespace.clone()
                     } else {
@@ -156,13 +156,13 @@ async fn queries(cx: &Cx) -> Outcome<Vec<Query>> {
 }
 
 /// Options of a kind's table.
-pub(super) fn options(cx: &Cx, format: &Format, res: Res, several_kinds: bool) -> Options {
+pub(super) fn options(cx: &Cx, format: &Format, res: &Res, several_kinds: bool) -> Options {
     Options {
         wide: matches!(format, Format::Wide),
         no_headers: cx.bool("no-headers"),
         with_namespace: cx.bool("all-namespaces") && res.namespaced,
         with_kind: if several_kinds || cx.bool("show-kind") {
-            mapping::kind_group(res)
+            res.printed()
         } else {
             String::new()
         },
@@ -201,7 +201,12 @@ pub(super) async fn table(cx: &Cx, query: &Query) -> Outcome<Value> {
     let client = cx.client()?;
     let whole = client.get_as(&target.clone().finish(), AS_TABLE).await;
     let mut whole = whole.map_err(|e| match query.name.is_empty() {
-        true => source::not_listed(e, query.res, cx.text("field-selector"), cx.text("selector")),
+        true => source::not_listed(
+            e,
+            &query.res,
+            cx.text("field-selector"),
+            cx.text("selector"),
+        ),
         false => e,
     })?;
     loop {
@@ -237,7 +242,7 @@ async fn tables(cx: &Cx, queries: &[Query], format: &Format) -> Outcome {
                     .unwrap_or_default();
                 match groups.last_mut() {
                     Some((res, _, known)) if *res == query.res => known.extend(rows),
-                    _ => groups.push((query.res, columns, rows)),
+                    _ => groups.push((query.res.clone(), columns, rows)),
                 }
             }
             Err(e) if tolerated(cx, &e) => {}
@@ -256,7 +261,7 @@ async fn tables(cx: &Cx, queries: &[Query], format: &Format) -> Outcome {
                 done => done?,
             }
         }
-        let lines = table::lines(&columns, &rows, &options(cx, format, res, several), "");
+        let lines = table::lines(&columns, &rows, &options(cx, format, &res, several), "");
         let mut out = String::new();
         if written && !cx.bool("no-headers") {
             out.push('\n');
@@ -297,7 +302,7 @@ async fn objects(cx: &Cx, queries: &[Query], format: &Format) -> Outcome {
     let single = matches!(queries, [only] if !only.name.is_empty());
     for query in queries {
         let found = if query.name.is_empty() {
-            source::list(cx, query.res, query.namespace.is_empty())
+            source::list(cx, &query.res, query.namespace.is_empty())
                 .await
                 .map(|found| found.into_iter().map(|item| item.object).collect())
         } else {

@@ -87,7 +87,7 @@ pub async fn run(cx: &Cx) -> Outcome {
         )
         .await
         {
-            Ok((object, happened)) => results.print(item.res, &object, happened)?,
+            Ok((object, happened)) => results.print(&item.res, &object, happened)?,
             Err(e) => errors.push(e),
         }
     }

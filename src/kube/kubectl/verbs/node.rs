@@ -12,6 +12,7 @@ use crate::print::{DryRun, Results, dry_run, with_dry_run};
 use crate::source::{self, Item};
 use kube_api::object::{flag, list, text};
 use kube_api::request::Target;
+use kube_api::resources;
 use serde_json::{Value, json};
 
 /// Runs `cordon`, `uncordon` or `drain`.
@@ -71,7 +72,7 @@ pub fn suffix(dry_run: DryRun) -> &'static str {
 }
 
 async fn nodes(cx: &Cx) -> Outcome<Vec<Item>> {
-    let res = super::create::known("v1", "Node")?;
+    let res = &resources::NODES;
     let selector = cx.text("selector");
     if cx.args().is_empty() && selector.is_empty() {
         return usage(cx.command, format!("USAGE: {} NODE [flags]", cx.command));
@@ -156,7 +157,7 @@ pub async fn taint(cx: &Cx) -> Outcome {
             "at least one resource name must be specified since 'all' parameter is not set",
         );
     }
-    let res = super::create::known("v1", "Node")?;
+    let res = &resources::NODES;
     let results = Results::new(cx)?;
     let dry_run = dry_run(cx)?;
     discovery::ensure(cx, 2).await?;

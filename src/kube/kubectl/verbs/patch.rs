@@ -91,7 +91,7 @@ pub async fn run(cx: &Cx) -> Outcome {
                     true => "patched (no change)",
                     false => "patched",
                 };
-                results.print(item.res, &after, happened)?;
+                results.print(&item.res, &after, happened)?;
             }
             Err(e) => errors.push(e),
         }
@@ -130,7 +130,7 @@ fn apply_here(item: &Item, media_type: &str, patch: &Value) -> Outcome<Value> {
     match media_type {
         JSON_PATCH => kube_api::patch::json_patch(&item.object, patch).map_err(failed),
         MERGE_PATCH => Ok(kube_api::patch::merge_patch(&item.object, patch)),
-        _ => match kube_api::schema::root(item.res) {
+        _ => match item.res.shape() {
             Some(shape) => {
                 kube_api::patch::strategic_merge(&item.object, patch, &shape).map_err(failed)
             }

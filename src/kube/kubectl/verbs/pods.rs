@@ -64,7 +64,7 @@ pub async fn of(cx: &Cx, word: &str, every: bool) -> Outcome<Vec<Value>> {
     };
     let res = mapping::by_name(cx, kind).await?;
     let object = cx.client()?.get(&res.path(&namespace, name)).await?;
-    let selector = match res.kind {
+    let selector = match res.kind.as_str() {
         "Pod" => return Ok(vec![object]),
         "Service" => {
             if !object["spec"]["selector"].is_object() {

@@ -41,7 +41,7 @@ pub async fn run(cx: &Cx) -> Outcome {
     let mut errors = Vec::new();
     for item in &items {
         match one(cx, item, dry_run).await {
-            Ok(object) => results.print(item.res, &object, "replaced")?,
+            Ok(object) => results.print(&item.res, &object, "replaced")?,
             Err(e) => errors.push(e.with_source("replacing", &item.source)),
         }
     }
@@ -82,11 +82,7 @@ async fn by_force(cx: &Cx, items: &[Item], results: &Results<'_>, grace: i64) ->
                     } else {
                         "deleted"
                     };
-                    say(format!(
-                        "{} \"{}\" {word}",
-                        crate::mapping::kind_group(item.res),
-                        item.name
-                    ))?;
+                    say(format!("{} \"{}\" {word}", item.res.printed(), item.name))?;
                 }
                 let limit = cx.flags.duration("timeout").filter(|l| !l.is_zero());
                 until::gone(cx, item, &uid, limit.unwrap_or(Duration::from_secs(300))).await?;
@@ -103,7 +99,7 @@ async fn by_force(cx: &Cx, items: &[Item], results: &Results<'_>, grace: i64) ->
         }
         let path = creation_target(cx, item.collection(), DryRun::None).finish();
         let created = cx.client()?.post(&path, &object).await?;
-        results.print(item.res, &created, "replaced")?;
+        results.print(&item.res, &created, "replaced")?;
     }
     Ok(())
 }

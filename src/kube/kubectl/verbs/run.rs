@@ -3,7 +3,7 @@
 //! Reference: `kubectl/pkg/cmd/run`, `kubectl/pkg/cmd/expose`,
 //! `kubectl/pkg/cmd/autoscale` of Kubernetes 1.32.
 
-use super::create::{creation_target, known, required, save_config};
+use super::create::{creation_target, required, save_config};
 use super::{attach, int_or_text};
 use crate::cx::Cx;
 use crate::discovery;
@@ -14,6 +14,7 @@ use crate::print::{DryRun, Results, dry_run};
 use crate::record::record;
 use crate::source::{self, Item, Wanted};
 use kube_api::object::{list, text};
+use kube_api::resources;
 use serde_json::{Map, Value, json};
 
 /// `a=b,c=d` as a map.
@@ -29,7 +30,7 @@ fn pairs(text: &str, what: &str) -> Outcome<Value> {
 }
 
 /// Puts `--overrides` over an object.
-fn overridden(cx: &Cx, res: Res, object: Value) -> Outcome<Value> {
+fn overridden(cx: &Cx, res: &Res, object: Value) -> Outcome<Value> {
     let text = cx.text("overrides");
     if text.is_empty() {
         return Ok(object);
@@ -39,7 +40,7 @@ fn overridden(cx: &Cx, res: Res, object: Value) -> Outcome<Value> {
     match cx.text("override-type") {
         "merge" => Ok(kube_api::patch::merge_patch(&object, &patch)),
         "json" => kube_api::patch::json_patch(&object, &patch).map_err(bad),
-        "strategic" => match kube_api::schema::root(res) {
+        "strategic" => match res.shape() {
             Some(shape) => kube_api::patch::strategic_merge(&object, &patch, &shape).map_err(bad),
             None => fail("strategic overrides need a kind with a schema"),
         },
@@ -48,7 +49,7 @@ fn overridden(cx: &Cx, res: Res, object: Value) -> Outcome<Value> {
 }
 
 /// Sends (or pretends to send) a generated object.
-async fn make(cx: &Cx, res: Res, mut object: Value) -> Outcome<Value> {
+async fn make(cx: &Cx, res: &Res, mut object: Value) -> Outcome<Value> {
     let dry_run = dry_run(cx)?;
     record(cx, &mut object);
     if cx.bool("save-config") {
@@ -176,7 +177,7 @@ pub async fn run(cx: &Cx) -> Outcome {
     }
     let results = Results::new(cx)?;
     discovery::ensure(cx, 1).await?;
-    let pods = known("v1", "Pod")?;
+    let pods = &resources::PODS;
     let object = overridden(cx, pods, pod(cx, name, words, restart)?)?;
     if attached && let Some(why) = attach::simulated(&object) {
         return fail(why);
@@ -187,7 +188,7 @@ pub async fn run(cx: &Cx) -> Outcome {
     }
     // As Google's: the service is spoken of first.
     if cx.bool("expose") {
-        let services = known("v1", "Service")?;
+        let services = &resources::SERVICES;
         let port: i64 = cx.text("port").parse().unwrap_or(0);
         let service = json!({
             "apiVersion": "v1", "kind": "Service",
@@ -210,7 +211,7 @@ struct Exposed {
 fn exposed(item: &Item) -> Outcome<Exposed> {
     let object = &item.object;
     let spec = &object["spec"];
-    let (selector, template) = match item.res.kind {
+    let (selector, template) = match item.res.kind.as_str() {
         "Pod" => {
             let labels = object["metadata"]["labels"].clone();
             if labels.as_object().is_none_or(Map::is_empty) {
@@ -276,7 +277,7 @@ pub async fn expose(cx: &Cx) -> Outcome {
     )
     .await?;
     Error::collect(errors)?;
-    let services = known("v1", "Service")?;
+    let services = &resources::SERVICES;
     for item in items {
         let service = service_for(cx, &item)?;
         let created = make(cx, services, overridden(cx, services, service)?).await?;
@@ -398,9 +399,9 @@ pub async fn autoscale(cx: &Cx) -> Outcome {
     )
     .await?;
     Error::collect(errors)?;
-    let res = known("autoscaling/v2", "HorizontalPodAutoscaler")?;
+    let res = &resources::HORIZONTAL_POD_AUTOSCALERS;
     for item in items {
-        if !item.res.subresources.contains(&"scale") {
+        if !item.res.has_subresource("scale") {
             return fail(format!(
                 "cannot autoscale a {}: could not find scale subresource for {}/{}, Resource={} in discovery information",
                 item.res.kind, item.res.group, item.res.version, item.res.plural

@@ -46,7 +46,7 @@ pub async fn run(cx: &Cx) -> Outcome {
     }
     for item in items {
         match one(cx, &item, replicas, dry_run).await {
-            Ok(object) => results.print(item.res, &object, "scaled")?,
+            Ok(object) => results.print(&item.res, &object, "scaled")?,
             Err(e) => errors.push(e),
         }
     }
@@ -54,7 +54,7 @@ pub async fn run(cx: &Cx) -> Outcome {
 }
 
 async fn one(cx: &Cx, item: &Item, replicas: i64, dry_run: DryRun) -> Outcome<Value> {
-    if !item.res.subresources.contains(&"scale") {
+    if !item.res.has_subresource("scale") {
         return Err(Error::Status(json!({
             "kind": "Status", "status": "Failure", "reason": "NotFound", "code": 404,
             "message": "the server could not find the requested resource",

@@ -197,7 +197,7 @@ async fn one(
         let object = match cx.client()?.get(&item.path()).await {
             Err(e) if e.is_not_found() && item.object.is_null() => return Ok(()),
             Err(e) if e.is_not_found() => {
-                return results.print(item.res, &item.object, "condition met");
+                return results.print(&item.res, &item.object, "condition met");
             }
             other => other?,
         };
@@ -208,12 +208,12 @@ async fn one(
             ));
         }
         until::gone(cx, item, text(&object, "metadata.uid"), left).await?;
-        return results.print(item.res, &object, "condition met");
+        return results.print(&item.res, &object, "condition met");
     }
     if once {
         let object = cx.client()?.get(&item.path()).await?;
         if condition.met(&object)? {
-            return results.print(item.res, &object, "condition met");
+            return results.print(&item.res, &object, "condition met");
         }
         return fail(format!(
             "condition not met for {}/{}",
@@ -236,7 +236,7 @@ async fn one(
         }
     });
     match waiting.await {
-        Ok(()) => results.print(item.res, &seen, "condition met"),
+        Ok(()) => results.print(&item.res, &seen, "condition met"),
         // The observer's two marks: it vanished, or it never was there.
         Err(Error::Message(m)) if m.is_empty() || m == "\0" => Err(not_found(item)),
         Err(Error::Message(m)) if m.starts_with("timed out") => {

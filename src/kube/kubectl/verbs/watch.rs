@@ -92,7 +92,7 @@ fn objects(query: &Query, answer: &Value) -> Vec<Value> {
     if query.name.is_empty() {
         let items = list(answer, "items").iter();
         items
-            .map(|item| crate::source::fetched(query.res, item.clone()).object)
+            .map(|item| crate::source::fetched(&query.res, item.clone()).object)
             .collect()
     } else {
         vec![answer.clone()]
@@ -114,7 +114,7 @@ impl Printer<'_> {
         if rows.is_empty() {
             return Ok(());
         }
-        let options = options(self.cx, self.format, self.query.res, false);
+        let options = options(self.cx, self.format, &self.query.res, false);
         let lines = tables::lines(&self.columns, rows, &options, event);
         let mut all = lines.rows;
         if !self.headed

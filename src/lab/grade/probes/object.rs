@@ -16,7 +16,7 @@ pub async fn look(scene: &Scene<'_>, probe: &ObjectProbe) -> Result {
         .reference
         .split_once('/')
         .unwrap_or((&probe.reference, ""));
-    let Some(resource) = kube_api::resources::by_name(kind) else {
+    let Some(resource) = kube_api::resources::Registry::builtin().by_name(kind) else {
         return Err(Outcome::could_not_look(
             place,
             format!("the lab names no known kind: {kind}"),

@@ -1,6 +1,9 @@
 //! The user-facing roles `view`, `edit` and `admin`. They are aggregated, so that add-ons can
 //! extend them.
 
+use std::sync::Arc;
+
+use kube_api::resources::Resource;
 use serde_json::{Value, json};
 
 use super::{READ, READ_WRITE, WRITE, role, rule};
@@ -11,7 +14,7 @@ fn part_of(name: &str) -> String {
 }
 
 /// The three roles and their `aggregate-to` roles. `admin` includes `edit`, which includes `view`.
-pub fn all() -> Vec<(&'static str, Value)> {
+pub fn all() -> Vec<(Arc<Resource>, Value)> {
     let mut all = Vec::new();
     for (name, larger, rules) in [
         ("view", "edit", view()),
@@ -30,7 +33,7 @@ pub fn all() -> Vec<(&'static str, Value)> {
         }
         let (_, mut own) = role(&format!("system:aggregate-to-{name}"), rules);
         own["metadata"]["labels"][part_of(name)] = json!("true");
-        all.extend([(kind, whole), (kind, own)]);
+        all.extend([(kind.clone(), whole), (kind, own)]);
     }
     all
 }

@@ -117,7 +117,7 @@ pub async fn set(cx: &Cx) -> Outcome {
             DryRun::Client => object,
             _ => annotate(cx, &item, &item.object, dry_run).await?,
         };
-        results.print(item.res, &after, "configured")?;
+        results.print(&item.res, &after, "configured")?;
     }
     Ok(())
 }
@@ -201,12 +201,12 @@ async fn save(cx: &Cx, shown: &Value, edited: &Value, results: &Results<'_>) -> 
     for object in each(edited) {
         let res = mapping::by_kind(cx, &object, "edited-file").await?;
         if before.contains(&object) {
-            results.print(res, &object, "skipped")?;
+            results.print(&res, &object, "skipped")?;
             continue;
         }
-        let item = source::settle(cx, res, object.clone(), "edited-file")?;
+        let item = source::settle(cx, &res, object.clone(), "edited-file")?;
         annotate(cx, &item, &object, DryRun::None).await?;
-        results.print(res, &object, "edited")?;
+        results.print(&res, &object, "edited")?;
     }
     Ok(())
 }

@@ -65,7 +65,7 @@ pub async fn run(cx: &Cx) -> Outcome {
         match done {
             Ok((object, happened)) => {
                 if !results.are_objects() {
-                    results.print(item.res, &object, happened)?;
+                    results.print(&item.res, &object, happened)?;
                 }
                 applied.push((item, object));
             }
@@ -198,7 +198,7 @@ fn explain_get(item: &Item, e: Error) -> Error {
 
 /// `Resource: "/v1, Resource=configmaps", GroupVersionKind: "/v1, Kind=ConfigMap"\nName: "x", Namespace: "y"`
 fn describe(item: &Item) -> String {
-    let r = item.res;
+    let r = &item.res;
     format!(
         "Resource: \"{0}/{1}, Resource={2}\", GroupVersionKind: \"{0}/{1}, Kind={3}\"\nName: \"{4}\", Namespace: \"{5}\"",
         r.group, r.version, r.plural, r.kind, item.name, item.namespace
@@ -259,7 +259,7 @@ async fn patch_existing(
         return Ok((current.clone(), "configured"));
     }
     let original: Value = serde_json::from_str(last).unwrap_or(Value::Null);
-    let shape = kube_api::schema::root(item.res);
+    let shape = item.res.shape();
     let patch = kube_api::threeway::patch(&original, modified, current, shape.as_deref());
     if patch == json!({}) {
         return Ok((current.clone(), "unchanged"));

@@ -10,28 +10,30 @@ use crate::source::{self, Item};
 use crate::verbs::LAST_APPLIED;
 use crate::verbs::delete;
 use kube_api::object::{annotation, text, uid};
+use kube_api::resources;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
 /// The types that are looked at unless `--prune-allowlist` names some: those that live in
 /// namespaces, then the others.
-const USUAL: &[(&str, &str)] = &[
-    ("v1", "ConfigMap"),
-    ("v1", "Endpoints"),
-    ("v1", "PersistentVolumeClaim"),
-    ("v1", "Pod"),
-    ("v1", "ReplicationController"),
-    ("v1", "Secret"),
-    ("v1", "Service"),
-    ("batch/v1", "Job"),
-    ("batch/v1", "CronJob"),
-    ("networking.k8s.io/v1", "Ingress"),
-    ("apps/v1", "DaemonSet"),
-    ("apps/v1", "Deployment"),
-    ("apps/v1", "ReplicaSet"),
-    ("apps/v1", "StatefulSet"),
-    ("v1", "Namespace"),
-    ("v1", "PersistentVolume"),
+static USUAL: &[&LazyLock<Res>] = &[
+    &resources::CONFIG_MAPS,
+    &resources::ENDPOINTS,
+    &resources::PERSISTENT_VOLUME_CLAIMS,
+    &resources::PODS,
+    &resources::REPLICATION_CONTROLLERS,
+    &resources::SECRETS,
+    &resources::SERVICES,
+    &resources::JOBS,
+    &resources::CRON_JOBS,
+    &resources::INGRESSES,
+    &resources::DAEMON_SETS,
+    &resources::DEPLOYMENTS,
+    &resources::REPLICA_SETS,
+    &resources::STATEFUL_SETS,
+    &resources::NAMESPACES,
+    &resources::PERSISTENT_VOLUMES,
 ];
 
 /// Whether the flags say what may be deleted.
@@ -97,10 +99,7 @@ pub(super) async fn prune(
             "{} Deprecated: kubectl apply will no longer prune non-namespaced resources by default when used with the --namespace flag in a future release. To preserve the current behaviour, list the resources you want to target explicitly in the --prune-allowlist flag.",
             klog('W', "prune.go:71")
         );
-        let usual = USUAL.iter();
-        usual
-            .filter_map(|(version, kind)| kube_api::resources::by_kind(version, kind))
-            .collect()
+        USUAL.iter().map(|res| Res::clone(res)).collect()
     } else {
         allowed
     };
@@ -152,6 +151,6 @@ pub(super) async fn prune(
 }
 
 /// `apps/v1`, and `/v1` for the group without a name.
-fn go_version(res: Res) -> String {
+fn go_version(res: &Res) -> String {
     format!("{}/{}", res.group, res.version)
 }

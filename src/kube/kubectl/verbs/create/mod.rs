@@ -15,7 +15,6 @@ pub use policy::selector;
 use crate::cx::{Cx, say};
 use crate::error::{Error, Outcome, fail};
 use crate::flags::usage;
-use crate::mapping::Res;
 use crate::print::{DryRun, Results, dry_run, with_dry_run};
 use crate::record::record;
 use crate::source::{self, Item};
@@ -118,7 +117,7 @@ async fn finish(cx: &Cx, mut object: Value, failure: &str) -> Outcome {
         kube_api::object::text(&object, "apiVersion"),
         kube_api::object::text(&object, "kind"),
     );
-    let Some(res) = resources::by_kind(version, kind) else {
+    let Some(res) = resources::Registry::builtin().by_kind(version, kind) else {
         return fail(format!(
             "no matches for kind \"{kind}\" in version \"{version}\""
         ));
@@ -199,7 +198,7 @@ async fn files(cx: &Cx) -> Outcome {
     let mut errors = Vec::new();
     for item in items {
         match create_item(cx, &item, dry_run).await {
-            Ok(created) => results.print(item.res, &created, "created")?,
+            Ok(created) => results.print(&item.res, &created, "created")?,
             Err(e) => errors.push(e.with_source("creating", &item.source)),
         }
     }
@@ -301,13 +300,4 @@ async fn token(cx: &Cx) -> Outcome {
     }
     let format = crate::print::Format::from_flags(cx, false)?;
     crate::cx::put(&format.render(cx, &answer)?)
-}
-
-/// The resource of a generator's kind, for verbs that make objects too.
-pub fn known(api_version: &str, kind: &str) -> Outcome<Res> {
-    resources::by_kind(api_version, kind).ok_or_else(|| {
-        Error::Message(format!(
-            "no matches for kind \"{kind}\" in version \"{api_version}\""
-        ))
-    })
 }

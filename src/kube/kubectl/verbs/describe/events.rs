@@ -17,8 +17,8 @@ const MIRROR: &str = "kubernetes.io/config.mirror";
 /// # Errors
 /// A request fails.
 pub(super) async fn of(cx: &Cx, item: &Item) -> Outcome<Vec<Value>> {
-    let (kind, own) = (item.res.kind, uid(&item.object));
-    match (item.res.group, kind) {
+    let (kind, own) = (item.res.kind.as_str(), uid(&item.object));
+    match (item.res.group.as_str(), kind) {
         ("", "Pod") => {
             let mirror = annotation(&item.object, MIRROR);
             let uid = if mirror.is_empty() { own } else { mirror };

@@ -112,7 +112,7 @@ async fn selected(cx: &Cx) -> Outcome<(Vec<Item>, Vec<Error>)> {
             Selection::Kinds(kinds) => {
                 let (mut items, mut errors) = (Vec::new(), Vec::new());
                 for res in kinds {
-                    match source::list(cx, res, cx.bool("all-namespaces")).await {
+                    match source::list(cx, &res, cx.bool("all-namespaces")).await {
                         Ok(found) => items.extend(found),
                         Err(e) => errors.push(e),
                     }
@@ -139,7 +139,7 @@ async fn by_prefix(cx: &Cx, kind: &str, prefix: &str) -> Outcome<Vec<Item>> {
     let Selection::Kinds(kinds) = source::from_args(cx, &[kind.to_owned()]).await? else {
         return Ok(Vec::new());
     };
-    let [res] = kinds[..] else {
+    let [res] = &kinds[..] else {
         return fail("you may only specify a single resource type");
     };
     let mut all = source::list(cx, res, false).await?;
@@ -149,7 +149,7 @@ async fn by_prefix(cx: &Cx, kind: &str, prefix: &str) -> Outcome<Vec<Item>> {
 
 async fn describe(cx: &Cx, item: &Item, events: bool) -> Outcome<String> {
     let mut page = Page::default();
-    let (group, kind) = (item.res.group, item.res.kind);
+    let (group, kind) = (item.res.group.as_str(), item.res.kind.as_str());
     fill(cx, &mut page, item).await?;
     if events && events::shown_for(group, kind) {
         let found = match events::of(cx, item).await {
@@ -165,7 +165,7 @@ async fn describe(cx: &Cx, item: &Item, events: bool) -> Outcome<String> {
 /// Everything but the events.
 async fn fill(cx: &Cx, page: &mut Page, item: &Item) -> Outcome {
     let object = &item.object;
-    match (item.res.group, item.res.kind) {
+    match (item.res.group.as_str(), item.res.kind.as_str()) {
         ("", "ConfigMap") => config::config_map(page, object),
         ("", "Endpoints") => service::endpoints(page, object),
         ("", "LimitRange") => quota::limit_range(page, object),

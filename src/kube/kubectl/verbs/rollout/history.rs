@@ -8,6 +8,7 @@ use crate::print::tabwriter::DESCRIBE;
 use crate::record::CHANGE_CAUSE;
 use crate::source::Item;
 use kube_api::object::annotation;
+use kube_api::resources;
 use serde_json::Value;
 
 pub(super) async fn run(cx: &Cx) -> Outcome {
@@ -38,10 +39,7 @@ async fn one(cx: &Cx, item: &Item, revision: i64, format: &Format) -> Outcome<St
             .find(|(r, _)| revision == 0 || *r == revision);
         return match wanted {
             Some((_, set)) => {
-                let set = crate::source::fetched(
-                    super::super::create::known("apps/v1", "ReplicaSet")?,
-                    set.clone(),
-                );
+                let set = crate::source::fetched(&resources::REPLICA_SETS, set.clone());
                 format.render(cx, &set.object)
             }
             None => fail("unable to find the specified revision"),

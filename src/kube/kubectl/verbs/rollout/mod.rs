@@ -45,7 +45,7 @@ async fn targets(cx: &Cx) -> Outcome<(Vec<Item>, Vec<Error>)> {
         // `rollout restart deployment` means all of them.
         crate::discovery::ensure(cx, 5).await?;
         let res = crate::mapping::by_name(cx, kind).await?;
-        return Ok((source::list(cx, res, false).await?, Vec::new()));
+        return Ok((source::list(cx, &res, false).await?, Vec::new()));
     }
     source::resolve(cx, cx.args(), wanted).await
 }
@@ -65,7 +65,7 @@ async fn change(cx: &Cx) -> Outcome {
             _ => restart(cx, &item).await,
         };
         match done {
-            Ok((object, happened)) => results.print(item.res, &object, happened)?,
+            Ok((object, happened)) => results.print(&item.res, &object, happened)?,
             Err(e) => errors.push(e),
         }
     }
@@ -117,7 +117,7 @@ async fn pause(cx: &Cx, item: &Item, pause: bool) -> Outcome<(Value, &'static st
 }
 
 async fn restart(cx: &Cx, item: &Item) -> Outcome<(Value, &'static str)> {
-    match item.res.kind {
+    match item.res.kind.as_str() {
         "Deployment" if item.object["spec"]["paused"] == true => {
             return Err(wrong(
                 item,
@@ -206,7 +206,7 @@ async fn undo(cx: &Cx) -> Outcome {
     let (items, mut errors) = targets(cx).await?;
     for item in items {
         match undo_one(cx, &item, dry_run).await {
-            Ok(happened) => results.print(item.res, &item.object, &happened)?,
+            Ok(happened) => results.print(&item.res, &item.object, &happened)?,
             Err(e) => errors.push(e),
         }
     }
@@ -216,7 +216,7 @@ async fn undo(cx: &Cx) -> Outcome {
 /// What is said of kinds whose older templates nobody knows: kubectl's words, or ours where
 /// only this cluster keeps none.
 fn no_revisions(item: &Item, lacks: &str) -> String {
-    match item.res.kind {
+    match item.res.kind.as_str() {
         "DaemonSet" | "StatefulSet" => format!(
             "older revisions of a {} are not available: kubedrill keeps no ControllerRevisions; apply the older template instead",
             item.res.kind

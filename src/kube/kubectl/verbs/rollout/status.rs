@@ -58,7 +58,7 @@ async fn one(cx: &Cx, item: &Item, revision: i64) -> Outcome {
 
 /// What to say, and whether it is over.
 fn state(item: &Item, object: &Value, revision: i64) -> Outcome<(String, bool)> {
-    match item.res.kind {
+    match item.res.kind.as_str() {
         "Deployment" => deployment(object, revision),
         "DaemonSet" => daemon_set(object),
         "StatefulSet" => stateful_set(object),

@@ -113,7 +113,7 @@ async fn imported(cx: &Cx) -> Outcome<Vec<Value>> {
     let keys = cx.flags.list("keys");
     let mut found = Vec::new();
     for item in items {
-        let reference = match item.res.kind {
+        let reference = match item.res.kind.as_str() {
             "ConfigMap" => "configMapKeyRef",
             "Secret" => "secretKeyRef",
             _ => return fail("unsupported resource specified in --from"),

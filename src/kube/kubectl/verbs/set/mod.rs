@@ -91,7 +91,7 @@ async fn each(
             Err(e) => Err(e),
         };
         match sent {
-            Ok(Some(after)) => results.print(item.res, &after, words.done)?,
+            Ok(Some(after)) => results.print(&item.res, &after, words.done)?,
             Ok(None) => {}
             Err(e @ (Error::Status(_) | Error::Unreached(..))) if !words.failure.is_empty() => {
                 errors.push(e.behind(words.failure));
@@ -111,7 +111,7 @@ async fn send(cx: &Cx, item: &Item, object: Value, dry_run: DryRun) -> Outcome<O
     if dry_run == DryRun::Client {
         return Ok(Some(object));
     }
-    let shape = kube_api::schema::root(item.res);
+    let shape = item.res.shape();
     let mut patch =
         kube_api::threeway::patch(&item.object, &object, &item.object, shape.as_deref());
     if cx.flags.has("resource-version") && !cx.text("resource-version").is_empty() {

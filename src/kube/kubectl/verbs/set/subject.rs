@@ -18,7 +18,7 @@ pub(super) async fn run(cx: &Cx) -> Outcome {
         failure: "failed to patch subjects to rolebinding:",
     };
     each(cx, cx.args(), words, |item, object| {
-        match item.res.kind {
+        match item.res.kind.as_str() {
             "ClusterRoleBinding" if new.iter().any(|s| s["namespace"] == "") => {
                 return fail(
                     "serviceaccount must be <namespace>:<name>, namespace must be specified",

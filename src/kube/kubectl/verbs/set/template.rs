@@ -82,7 +82,7 @@ fn check_images(resources: &[String], images: &[String], from_files: bool) -> Ou
 
 /// Where an object keeps its Pod's specification.
 pub(super) fn pod_spec<'a>(item: &Item, object: &'a mut Value) -> Outcome<&'a mut Value> {
-    let path: &[&str] = match item.res.kind {
+    let path: &[&str] = match item.res.kind.as_str() {
         "Pod" => &["spec"],
         "CronJob" => &["spec", "jobTemplate", "spec", "template", "spec"],
         _ => &["spec", "template", "spec"],

@@ -121,7 +121,7 @@ async fn of_keys(scene: &Scene<'_>, probe: &AnswerProbe) -> Result<Truth> {
 async fn of_object(scene: &Scene<'_>, probe: &AnswerProbe) -> Result<Truth> {
     let place = probe.of.clone();
     let (kind, name) = probe.of.split_once('/').unwrap_or((&probe.of, ""));
-    let Some(resource) = kube_api::resources::by_name(kind) else {
+    let Some(resource) = kube_api::resources::Registry::builtin().by_name(kind) else {
         let reason = format!("the lab names no known kind: {kind}");
         return Err(Outcome::could_not_look(place, reason));
     };
