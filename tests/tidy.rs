@@ -42,8 +42,29 @@ const ARROWS: &[(&str, &[&str])] = &[
         ],
     ),
     ("kube/api", &[]),
-    ("kube/client", &["base/go", "kube/api"]),
-    ("kube/apiserver", &["base/go", "etcd/wire", "kube/api"]),
+    ("kube/component", &["base/go", "base/net", "kube/api"]),
+    (
+        "kube/client",
+        &["base/go", "base/net", "kube/api", "kube/component"],
+    ),
+    (
+        "kube/controllers",
+        &["base/go", "kube/api", "kube/client", "kube/component"],
+    ),
+    (
+        "kube/scheduler",
+        &["base/go", "kube/api", "kube/client", "kube/component"],
+    ),
+    (
+        "kube/apiserver",
+        &[
+            "base/go",
+            "base/net",
+            "etcd/wire",
+            "kube/api",
+            "kube/component",
+        ],
+    ),
     ("kube/kubectl", &["base/go", "kube/api"]),
     ("node/depot", &[]),
     ("node/sandbox", &[]),
@@ -96,7 +117,7 @@ const MAY_BE_LONG: &[(&str, usize)] = &[
     ("src/kube/kubectl/commands.rs", 1400),
     ("src/kube/api/table/rows.rs", 900),
     // One protocol, algorithm or state each; to be split when they change next.
-    ("src/kube/apiserver/controllers/deployment.rs", 900),
+    ("src/kube/controllers/deployment.rs", 900),
     ("src/etcd/server/run/serving.rs", 800),
     ("src/etcd/server/server/bootstrap.rs", 900),
     ("src/kube/api/apply.rs", 800),
@@ -169,6 +190,9 @@ const BANS: &[Ban] = &[
     Ban {
         crates: &[
             "kube/apiserver",
+            "kube/component",
+            "kube/controllers",
+            "kube/scheduler",
             "etcd/bolt",
             "lab/cli",
             "etcd/server",

@@ -22,6 +22,7 @@ mod names;
 pub mod object;
 pub mod openapi;
 pub mod patch;
+pub mod placement;
 pub mod pod_resources;
 pub mod protobuf;
 pub mod quantity;

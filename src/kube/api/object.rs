@@ -141,6 +141,27 @@ pub fn condition<'a>(object: &'a Value, kind: &str) -> Option<&'a Value> {
         .find(|condition| text(condition, "type") == kind)
 }
 
+/// Adds a condition, or replaces the one of the same type.
+pub fn set_condition(object: &mut Value, condition: Value) {
+    let mut conditions = list(object, "status.conditions").to_vec();
+    match conditions
+        .iter_mut()
+        .find(|c| text(c, "type") == text(&condition, "type"))
+    {
+        Some(slot) => *slot = condition,
+        None => conditions.push(condition),
+    }
+    set(object, "status.conditions", Value::Array(conditions));
+}
+
+/// Like `object`, with `apiVersion` and `kind`, which the items of a list lack.
+pub fn typed(resource: &crate::resources::Resource, object: &Value) -> Value {
+    let mut object = object.clone();
+    set(&mut object, "apiVersion", resource.api_version().into());
+    set(&mut object, "kind", resource.kind.to_string().into());
+    object
+}
+
 /// Whether the condition of that type is `True`.
 pub fn condition_true(object: &Value, kind: &str) -> bool {
     condition(object, kind).is_some_and(|condition| text(condition, "status") == "True")

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use kube_api::resources::Resource;
 use parking_lot::Mutex;
@@ -89,46 +89,10 @@ impl Caches {
     }
 }
 
-/// Seconds since the Unix epoch.
-pub fn now() -> i64 {
-    now_micro() / 1_000_000
-}
-
-/// Microseconds since the Unix epoch.
-pub fn now_micro() -> i64 {
-    SystemTime::now()
-        .duration_since(UNIX_EPOCH)
-        .map_or(0, |d| i64::try_from(d.as_micros()).unwrap_or(i64::MAX))
-}
-
-/// Random bytes from the system.
-pub fn random<const N: usize>() -> [u8; N] {
-    let mut bytes = [0; N];
-    // The system's generator does not fail once it has been seeded.
-    let _ = getrandom::fill(&mut bytes);
-    bytes
-}
-
-/// A random UUID (version 4).
-pub fn uuid() -> String {
-    let mut b: [u8; 16] = random();
-    b[6] = b[6] & 0x0f | 0x40;
-    b[8] = b[8] & 0x3f | 0x80;
-    let hex: String = b.iter().map(|x| format!("{x:02x}")).collect();
-    format!(
-        "{}-{}-{}-{}-{}",
-        &hex[..8],
-        &hex[8..12],
-        &hex[12..16],
-        &hex[16..20],
-        &hex[20..]
-    )
-}
-
 /// `count` random characters of the alphabet that generated names use.
 pub fn suffix(count: usize) -> String {
     const ALPHABET: &[u8] = b"bcdfghjklmnpqrstvwxz2456789";
-    let bytes: [u8; 32] = random();
+    let bytes: [u8; 32] = component::random();
     bytes
         .iter()
         .take(count)

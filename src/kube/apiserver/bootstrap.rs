@@ -6,12 +6,13 @@
 
 use std::sync::Arc;
 
+use component::{now, uuid};
 use futures_util::future::join_all;
 use kube_api::object::{self, set};
 use kube_api::resources::{self, Resource};
 use serde_json::{Value, json};
 
-use crate::app::{App, now, stored, uuid};
+use crate::app::{App, stored};
 use crate::etcd::{EtcdError, Written};
 
 mod reconcile;

@@ -143,7 +143,7 @@ impl Cache {
         loop {
             let ready = self.state.lock().ready;
             if !ready && let Err(error) = self.fill().await {
-                crate::log::warning(&format!(
+                component::log::warning(&format!(
                     "cacher ({}): unexpected ListAndWatch error: {error}; reinitializing...",
                     self.prefix
                         .trim_start_matches("/registry/")

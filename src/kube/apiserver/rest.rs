@@ -4,6 +4,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use component::now;
 use http::{Response, StatusCode};
 use http_body_util::combinators::UnsyncBoxBody;
 use http_body_util::{BodyExt, Full};
@@ -11,7 +12,7 @@ use kube_api::resources::Resource;
 use kube_api::selector::{FieldSelector, LabelSelector};
 use serde_json::{Value, json};
 
-use crate::app::{App, now};
+use crate::app::App;
 use crate::authn::User;
 use crate::request::{Accept, Query, RequestInfo, Shape};
 use crate::status::Failure;

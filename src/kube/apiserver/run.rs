@@ -8,6 +8,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use component::flags::{Flags, Kind, Table};
+use component::log;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
@@ -22,8 +24,6 @@ use crate::authn::Authenticator;
 use crate::authz::Authorizer;
 use crate::encryption::Encryption;
 use crate::etcd::Etcd;
-use crate::flags::{Flags, Kind, Table};
-use crate::log;
 use crate::tls::Fresh;
 use crate::token::Tokens;
 
@@ -169,7 +169,7 @@ const FLAGS: Table = Table {
 
 /// The applet.
 pub fn run_apiserver(args: Vec<OsString>) -> ExitCode {
-    crate::component("kube-apiserver", args, FLAGS, |flags| {
+    component::run("kube-apiserver", args, FLAGS, |flags| {
         Box::pin(serve(flags))
     })
 }
@@ -191,7 +191,7 @@ fn network(text: &str) -> Result<(Ipv4Addr, u8), String> {
 }
 
 fn settings(flags: &Flags) -> Result<Settings, String> {
-    let error = |e: crate::flags::FlagError| e.to_string();
+    let error = |e: component::flags::FlagError| e.to_string();
     let port = flags.number("secure-port", 6443).map_err(error)?;
     let address = flags
         .get("advertise-address")
@@ -406,7 +406,7 @@ async fn serve(flags: Flags) -> Result<(), String> {
     tokio::select! {
         () = wait_for_etcd(&app) => {}
         // Told to stop before it served anything.
-        () = crate::terminated() => return Ok(()),
+        () = component::terminated() => return Ok(()),
     }
     let listener = TcpListener::bind(address)
         .await
@@ -439,7 +439,7 @@ async fn serve(flags: Flags) -> Result<(), String> {
     };
     tokio::select! {
         () = accept => {}
-        () = crate::terminated() => {}
+        () = component::terminated() => {}
     }
     // Watches end, running requests get a moment.
     app.stopping.send_replace(true);

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use component::now;
 use http::{HeaderMap, Method, Request, Response};
 use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming;
@@ -11,7 +12,7 @@ use kube_api::resources::{self, Resource};
 use rustls::pki_types::CertificateDer;
 use serde_json::json;
 
-use crate::app::{App, now};
+use crate::app::App;
 use crate::authn::User;
 use crate::authz::Attributes;
 use crate::request::{Accept, MEDIA_TYPES, Query, RequestInfo, Shape};
@@ -35,7 +36,7 @@ pub async fn handle(
         Ok(response) => response,
         Err(failure) => rest::failure(&failure, yaml),
     };
-    if let Ok(id) = crate::app::uuid().parse() {
+    if let Ok(id) = component::uuid().parse() {
         response.headers_mut().insert("audit-id", id);
     }
     response

@@ -34,6 +34,12 @@ pub struct Client {
 }
 
 impl Client {
+    /// A client for the current context of a kubeconfig.
+    pub fn from_kubeconfig(path: &std::path::Path, agent: &str) -> Result<Self, String> {
+        let access = Access::from_kubeconfig(path).map_err(|error| error.to_string())?;
+        Ok(Self::new(access, agent))
+    }
+
     /// Connects at the first request. `agent` is the User-Agent.
     pub fn new(access: Access, agent: &str) -> Self {
         Self {
@@ -45,27 +51,27 @@ impl Client {
 
     /// # Errors
     /// See [`Error`]; so for all requests.
-    pub async fn get(&self, path: &str) -> Result<Value, Error> {
+    pub async fn get_path(&self, path: &str) -> Result<Value, Error> {
         self.json(Method::GET, path, "application/json", None).await
     }
 
     /// # Errors
     /// See [`Error`].
-    pub async fn post(&self, path: &str, object: &Value) -> Result<Value, Error> {
+    pub async fn post_path(&self, path: &str, object: &Value) -> Result<Value, Error> {
         self.json(Method::POST, path, "application/json", Some(object))
             .await
     }
 
     /// # Errors
     /// See [`Error`].
-    pub async fn put(&self, path: &str, object: &Value) -> Result<Value, Error> {
+    pub async fn put_path(&self, path: &str, object: &Value) -> Result<Value, Error> {
         self.json(Method::PUT, path, "application/json", Some(object))
             .await
     }
 
     /// # Errors
     /// See [`Error`].
-    pub async fn patch(&self, path: &str, kind: Patch, patch: &Value) -> Result<Value, Error> {
+    pub async fn patch_path(&self, path: &str, kind: Patch, patch: &Value) -> Result<Value, Error> {
         let content = match kind {
             Patch::Merge => "application/merge-patch+json",
             Patch::Strategic => "application/strategic-merge-patch+json",
@@ -77,7 +83,7 @@ impl Client {
     ///
     /// # Errors
     /// See [`Error`].
-    pub async fn delete(&self, path: &str, options: &Value) -> Result<Value, Error> {
+    pub async fn delete_path(&self, path: &str, options: &Value) -> Result<Value, Error> {
         self.json(Method::DELETE, path, "application/json", Some(options))
             .await
     }
@@ -86,7 +92,7 @@ impl Client {
     ///
     /// # Errors
     /// See [`Error`].
-    pub async fn watch(&self, path: &str) -> Result<Watch, Error> {
+    pub async fn watch_path(&self, path: &str) -> Result<Watch, Error> {
         let request = self.request(Method::GET, path, "application/json", None)?;
         let response = self.send(request).await?;
         if response.status() != StatusCode::OK {

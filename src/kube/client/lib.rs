@@ -1,11 +1,14 @@
-//! A client of an API server for programs that run for long: one HTTP/2 connection
-//! that is made again when it breaks, JSON in and out, and watches.
-//!
-//! What it never does: cache, retry a request, or know a kind.
+//! The API client: requests, watches, informers, work queues, events and leader election.
+
 #![forbid(unsafe_code)]
 
 mod access;
 mod client;
+mod events;
+mod informer;
+pub mod leader;
+mod objects;
+mod queue;
 mod watch;
 
 use http::StatusCode;
@@ -13,7 +16,13 @@ use serde_json::Value;
 
 pub use access::Access;
 pub use client::{Client, Patch};
+pub use events::Recorder;
+pub use informer::Store;
+pub use queue::{Queue, work};
 pub use watch::{Event, Watch};
+
+/// The result of a request.
+pub type Result<T> = std::result::Result<T, Error>;
 
 /// Why a request came to nothing.
 #[derive(Debug, thiserror::Error)]
@@ -58,6 +67,11 @@ impl Error {
 
     pub fn is_not_found(&self) -> bool {
         self.code() == Some(StatusCode::NOT_FOUND)
+    }
+
+    /// Whether the request was refused because the namespace is being deleted.
+    pub fn is_terminating(&self) -> bool {
+        self.code() == Some(StatusCode::FORBIDDEN) && self.to_string().contains("being terminated")
     }
 
     pub fn is_conflict(&self) -> bool {

@@ -118,12 +118,12 @@ async fn tell(client: Client, event: Value) {
             let patch = json!({
                 "count": event["count"], "lastTimestamp": event["lastTimestamp"],
             });
-            match client.patch(&path, Patch::Merge, &patch).await {
-                Err(error) if error.is_not_found() => client.post(&collection, &event).await,
+            match client.patch_path(&path, Patch::Merge, &patch).await {
+                Err(error) if error.is_not_found() => client.post_path(&collection, &event).await,
                 other => other,
             }
         } else {
-            client.post(&collection, &event).await
+            client.post_path(&collection, &event).await
         };
         match result {
             // Away, or not ready yet.

@@ -73,11 +73,13 @@ async fn heartbeat(
     registered: bool,
 ) -> Result<(), kube_client::Error> {
     let path = format!("/api/v1/nodes/{}", config.node);
-    let node = match client.get(&path).await {
+    let node = match client.get_path(&path).await {
         Ok(node) => node,
         Err(error) if error.is_not_found() && !registered => {
             crate::log::info("Attempting to register node", &[("node", &config.node)]);
-            let node = client.post("/api/v1/nodes", &registration(config)).await?;
+            let node = client
+                .post_path("/api/v1/nodes", &registration(config))
+                .await?;
             crate::log::info("Successfully registered node", &[("node", &config.node)]);
             node
         }
@@ -94,7 +96,7 @@ async fn heartbeat(
     });
     let status = json!({ "status": status(config, object::at(&node, "status")) });
     client
-        .patch(&format!("{path}/status"), Patch::Merge, &status)
+        .patch_path(&format!("{path}/status"), Patch::Merge, &status)
         .await?;
     renew_lease(client, config, object::uid(&node)).await
 }
@@ -111,7 +113,7 @@ async fn renew_lease(
         "holderIdentity": config.node, "leaseDurationSeconds": 40, "renewTime": now,
     });
     let patch = json!({ "spec": spec });
-    match client.patch(&path, Patch::Merge, &patch).await {
+    match client.patch_path(&path, Patch::Merge, &patch).await {
         Err(error) if error.is_not_found() => {
             let lease = json!({
                 "apiVersion": "coordination.k8s.io/v1",
@@ -125,7 +127,7 @@ async fn renew_lease(
                 },
                 "spec": spec,
             });
-            client.post(leases, &lease).await.map(drop)
+            client.post_path(leases, &lease).await.map(drop)
         }
         other => other.map(drop),
     }

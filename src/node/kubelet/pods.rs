@@ -52,12 +52,12 @@ async fn follow(
     query: &str,
     changes: &mpsc::UnboundedSender<Change>,
 ) -> Result<(), kube_client::Error> {
-    let list = client.get(query).await?;
+    let list = client.get_path(query).await?;
     let revision = object::resource_version(&list).to_owned();
     let items = object::list(&list, "items").to_vec();
     let _ = changes.send(Change::Listed(items));
     let path = format!("{query}&watch=true&allowWatchBookmarks=true&resourceVersion={revision}");
-    let mut watch = client.watch(&path).await?;
+    let mut watch = client.watch_path(&path).await?;
     loop {
         let change = match watch.next().await {
             Ok(Some(Event::Applied(pod))) => Change::Applied(pod),

@@ -32,7 +32,7 @@ pub async fn run(client: Client, mut pushes: mpsc::UnboundedReceiver<Push>) {
         while let Some((path, push)) = waiting.pop_first() {
             let patch = json!({ "metadata": { "uid": push.uid }, "status": push.status });
             let result = client
-                .patch(&format!("{path}/status"), Patch::Merge, &patch)
+                .patch_path(&format!("{path}/status"), Patch::Merge, &patch)
                 .await;
             // The server refused it for good: the Pod is gone, or is another one.
             let settled = result.as_ref().is_ok_and(|_| true)

@@ -1,12 +1,13 @@
 //! POST: a new object.
 
+use component::{now, uuid};
 use http::Response;
 use kube_api::object::{self, set};
 use kube_api::resources::{self, Resource};
 use serde_json::{Value, json};
 
 use super::{Answer, Body, Context, admission, escalation, warn};
-use crate::app::{now, stored, suffix, uuid};
+use crate::app::{stored, suffix};
 use crate::etcd::Written;
 use crate::status::Failure;
 

@@ -1,13 +1,14 @@
 //! DELETE of an object and of a collection: preconditions, grace, finalizers,
 //! propagation.
 
+use component::now;
 use kube_api::object::{self, set};
 use kube_api::resources::{self, Resource};
 use serde_json::{Value, json};
 
 use super::options::{self, is_dry};
 use super::{Answer, Context, Selection, formatted};
-use crate::app::{now, stored};
+use crate::app::stored;
 use crate::etcd::Written;
 use crate::status::{self, Failure};
 

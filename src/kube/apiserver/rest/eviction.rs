@@ -3,13 +3,14 @@
 
 use std::sync::Arc;
 
+use component::now;
 use kube_api::object::{self, at, int, set, text};
 use kube_api::resources::{self, Resource};
 use kube_api::selector::LabelSelector;
 use serde_json::{Value, json};
 
 use super::Context;
-use crate::app::{now, stored};
+use crate::app::stored;
 use crate::etcd::Written;
 use crate::status::Failure;
 
@@ -117,7 +118,7 @@ fn with_one_less(budget: &Value, pod: &Value) -> Result<Option<Value>, Failure> 
     if allowed == 1 {
         let conditions = at(&less, "status.conditions").clone();
         if conditions.is_array() {
-            super::subresources::set_condition(
+            object::set_condition(
                 &mut less,
                 json!({"type": "DisruptionAllowed", "status": "False", "reason": "InsufficientPods",
                     "message": "", "observedGeneration": status("observedGeneration"),

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD as B64;
+use component::now;
 use kube_api::object;
 use kube_api::resources::Resource;
 use serde_json::{Value, json};
 
 use super::{Answer, Context, Selection, formatted};
-use crate::app::now;
 use crate::request::Shape;
 use crate::status::Failure;
 

@@ -1,12 +1,12 @@
 //! Reviews: questions about users and permissions, answered and not stored.
 
+use component::now;
 use kube_api::object::{at, set, text};
 use kube_api::resources::Resource;
 use serde_json::{Value, json};
 
 use super::create::{decode, parse};
 use super::{Answer, Context, formatted};
-use crate::app::now;
 use crate::authn::User;
 use crate::authz::Attributes;
 use crate::status::Failure;

@@ -163,7 +163,7 @@ fn free_address(network: (Ipv4Addr, u8), taken: &HashSet<String>) -> Option<Ipv4
     let size = 1u32
         .checked_shl(32 - u32::from(network.1))
         .unwrap_or(u32::MAX);
-    let start = u32::from_le_bytes(crate::app::random());
+    let start = u32::from_le_bytes(component::random());
     // A random place to begin, as the reference has it, then upwards.
     (0..size.min(1 << 20)).find_map(|step| {
         let offset = start.wrapping_add(step) % size;
@@ -211,7 +211,7 @@ fn node_ports(
             Some(_) => {}
             None => {
                 let size = u32::from(high - low) + 1;
-                let start = u32::from(u16::from_le_bytes(crate::app::random()));
+                let start = u32::from(u16::from_le_bytes(component::random()));
                 let free = (0..size)
                     .map(|step| i64::from(low) + i64::from((start + step) % size))
                     .find(|candidate| !taken.contains(candidate))

@@ -1,6 +1,7 @@
 //! Subresources that are not simply parts of the object: scale, binding, eviction,
 //! token, approval.
 
+use component::{now, uuid};
 use http::Method;
 use kube_api::object::{self, at, set, text};
 use kube_api::resources::Resource;
@@ -10,7 +11,6 @@ use serde_json::{Value, json};
 use super::create::parse;
 use super::update::change;
 use super::{Answer, Context, delete, formatted};
-use crate::app::{now, uuid};
 use crate::status::{self, Failure};
 
 /// The `Scale` of a workload.
@@ -169,7 +169,7 @@ pub async fn bind(context: &Context, resource: &Resource, bytes: &[u8]) -> Answe
             object::set_annotation(&mut new, key, value.as_str().unwrap_or(""));
         }
         let time = kube_api::time::rfc3339(now());
-        set_condition(
+        object::set_condition(
             &mut new,
             json!({"type": "PodScheduled", "status": "True",
             "lastProbeTime": null, "lastTransitionTime": time}),
@@ -179,19 +179,6 @@ pub async fn bind(context: &Context, resource: &Resource, bytes: &[u8]) -> Answe
     // The binding sets the Pod's status as well, so it goes past the usual split.
     write_whole(context, resource, &mut make).await?;
     Ok(formatted(201, &status::success(201), context.accept.yaml))
-}
-
-/// Puts a condition in the place of the one of its type.
-pub fn set_condition(object: &mut Value, condition: Value) {
-    let mut conditions = object::list(object, "status.conditions").to_vec();
-    match conditions
-        .iter_mut()
-        .find(|c| text(c, "type") == text(&condition, "type"))
-    {
-        Some(slot) => *slot = condition,
-        None => conditions.push(condition),
-    }
-    set(object, "status.conditions", json!(conditions));
 }
 
 /// Like [`change`], but without the split of spec and status and without validation.

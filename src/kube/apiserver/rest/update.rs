@@ -1,5 +1,6 @@
 //! PUT, and the common end of every change of an object that exists.
 
+use component::now;
 use kube_api::object::{self, at, set};
 use kube_api::resources::{self, Resource};
 use kube_api::validate::FieldError;
@@ -7,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::create::{decode, parse};
 use super::{Answer, Context, admission, escalation, resize, warn};
-use crate::app::{now, stored};
+use crate::app::stored;
 use crate::etcd::Written;
 use crate::status::Failure;
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use component::now;
 use http_body_util::{BodyExt, StreamBody};
 use hyper::body::Frame;
 use kube_api::resources::Resource;
@@ -14,7 +15,6 @@ use tokio_stream::StreamExt;
 use tokio_stream::wrappers::ReceiverStream;
 
 use super::{Answer, Context, Selection};
-use crate::app::now;
 use crate::cache::{Cache, Change, Event, Subscription};
 use crate::request::Shape;
 use crate::status::Failure;
@@ -77,7 +77,7 @@ pub async fn watch(context: &Context, resource: &Arc<Resource>) -> Answer {
         .get("timeoutSeconds")
         .and_then(|s| s.parse().ok())
     {
-        Some(0) | None => 1800 + u64::from(crate::app::random::<1>()[0]) * 7,
+        Some(0) | None => 1800 + u64::from(component::random::<1>()[0]) * 7,
         Some(seconds) => seconds,
     };
     let stopping = context.app.stopping.subscribe();

@@ -3,11 +3,11 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use component::flags::Flags;
 use rustls::server::danger::ClientCertVerifier;
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
 
 use crate::authn::{LenientVerifier, verifier};
-use crate::flags::Flags;
 use crate::tls::{self, Fresh, Identity, TlsError};
 
 /// A certificate's file and its key's.

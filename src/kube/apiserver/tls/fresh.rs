@@ -57,13 +57,13 @@ impl<T: Clone> Fresh<T> {
                 Ok(new) => {
                     made.1 = new;
                     let text = "Loaded new certificates";
-                    crate::log::info(&klog::structured(text, &[("name", &name)]));
+                    component::log::info(&klog::structured(text, &[("name", &name)]));
                 }
                 Err(error) => {
                     let text = "Failed to load new certificates, keeping the old ones";
                     let fields = [("err", error.to_string()), ("name", name)];
                     let fields = fields.each_ref().map(|(key, value)| (*key, value.as_str()));
-                    crate::log::error(&klog::structured(text, &fields));
+                    component::log::error(&klog::structured(text, &fields));
                 }
             }
             made.0 = now;

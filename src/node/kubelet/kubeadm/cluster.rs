@@ -47,7 +47,7 @@ fn is_there(access: Access) -> bool {
         return false;
     };
     let client = Client::new(access, &format!("kubeadm/{VERSION} (linux/amd64)"));
-    let answer = async { tokio::time::timeout(PATIENCE, client.get(CONFIG_MAP)).await };
+    let answer = async { tokio::time::timeout(PATIENCE, client.get_path(CONFIG_MAP)).await };
     runtime
         .block_on(answer)
         .is_ok_and(|answered| answered.is_ok())

@@ -35,7 +35,7 @@ impl Kubelet {
         tokio::spawn(async move {
             // An API that stays away longer tells of the Pod again when it is back.
             for _ in 0..50 {
-                match client.delete(&path, &options).await {
+                match client.delete_path(&path, &options).await {
                     Err(error) if error.code().is_none_or(|code| code.is_server_error()) => {
                         tokio::time::sleep(AGAIN).await;
                     }
@@ -97,7 +97,7 @@ impl Kubelet {
             let namespace = object::namespace(&mirror);
             let collection = format!("/api/v1/namespaces/{namespace}/pods");
             let name = object::key(&mirror);
-            let again = match client.post(&collection, &mirror).await {
+            let again = match client.post_path(&collection, &mirror).await {
                 Ok(_) => false,
                 // The watch tells of it.
                 Err(error) if error.is_conflict() => false,

@@ -5,11 +5,10 @@ use std::sync::Arc;
 
 use kube_api::object::{self, at, list, set};
 use kube_api::selector::LabelSelector;
+use kube_client::{Queue, Result, work};
 use serde_json::{Value, json};
 
 use super::Shared;
-use crate::client::Result;
-use crate::reflector::{Queue, work};
 
 /// Starts the controller.
 pub fn start(shared: &Arc<Shared>) {

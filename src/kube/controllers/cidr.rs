@@ -4,11 +4,10 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use kube_api::object::{self, text};
+use kube_client::{Queue, Result, work};
 use serde_json::json;
 
 use super::Shared;
-use crate::client::Result;
-use crate::reflector::{Queue, work};
 
 /// The cluster's Pod network and the size of a node's part of it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -6,11 +6,10 @@ use std::sync::Arc;
 
 use kube_api::object::{self, at, list, text};
 use kube_api::selector::LabelSelector;
+use kube_client::{Result, Store};
 use serde_json::{Value, json};
 
 use super::{Shared, owned_by, owner};
-use crate::client::Result;
-use crate::reflector::Store;
 
 /// The children of `set`, one of `sets`, among `all`, as far as `counts` says that they count.
 pub(super) async fn claim(

@@ -3,17 +3,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use component::now;
 use kube_api::object::{self, at, int, list, set, text};
+use kube_api::placement;
 use kube_api::selector::LabelSelector;
+use kube_client::{Queue, Result, Store, work};
 use serde_json::{Value, json};
 
 use super::claim::claim;
 use super::rollout::resolve;
 use super::{Shared, active, available, owner, template, typed};
-use crate::app::now;
-use crate::client::Result;
-use crate::reflector::{Queue, Store, work};
-use crate::scheduler::filter;
 
 const HASH: &str = "controller-revision-hash";
 
@@ -154,7 +153,7 @@ impl Controller {
         for node in &nodes {
             let name = object::name(node);
             let pod = self.pod_for(daemon, name, hash);
-            let (wanted, stays) = filter::fits_daemon(&pod, node);
+            let (wanted, stays) = placement::fits_daemon(&pod, node);
             let here: Vec<&Arc<Value>> = mine
                 .iter()
                 .filter(|pod| Self::node_of(pod) == name)
@@ -259,7 +258,7 @@ impl Controller {
             (0, 0, 0, 0, 0, 0);
         for node in self.nodes.all() {
             let name = object::name(&node);
-            let (wanted, _) = filter::fits_daemon(&self.pod_for(daemon, name, hash), &node);
+            let (wanted, _) = placement::fits_daemon(&self.pod_for(daemon, name, hash), &node);
             let pod = mine.iter().find(|pod| {
                 active(pod)
                     && text(pod, "spec.nodeName") == name

@@ -2,13 +2,13 @@
 
 use std::collections::HashMap;
 
+use component::{hostname, now, now_micro};
 use kube_api::object::{self, text};
 use kube_api::resources;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
-use crate::app::{now, now_micro};
-use crate::client::Client;
+use crate::Client;
 
 struct Record {
     component: &'static str,
@@ -151,13 +151,6 @@ async fn write(client: &Client, seen: &mut HashMap<String, (String, i64)>, recor
             seen.insert(key, (name, 1));
         }
         Err(error) if error.is_terminating() || error.is_not_found() => {}
-        Err(error) => crate::log::warning(&format!("event {}: {error}", record.reason)),
+        Err(error) => component::log::warning(&format!("event {}: {error}", record.reason)),
     }
-}
-
-/// The name of this machine; empty where the kernel does not say it.
-fn hostname() -> String {
-    std::fs::read_to_string("/proc/sys/kernel/hostname")
-        .map(|name| name.trim().to_owned())
-        .unwrap_or_default()
 }

@@ -2,19 +2,18 @@
 //! work from local copies of the API and are driven by changes, never by a clock
 //! alone.
 
+#![forbid(unsafe_code)]
+
 use std::ffi::OsString;
 use std::path::Path;
 use std::process::ExitCode;
 use std::sync::{Arc, LazyLock};
 
-use kube_api::object::{self, text};
+use component::flags::{Flags, Kind, Table};
+use kube_api::object::{self, text, typed};
 use kube_api::resources::{self, Resource};
+use kube_client::{Client, Recorder, Store};
 use serde_json::{Value, json};
-
-use crate::client::Client;
-use crate::flags::{Flags, Kind, Table};
-use crate::recorder::Recorder;
-use crate::reflector::Store;
 
 mod accounts;
 mod aggregation;
@@ -98,11 +97,11 @@ const FLAGS: Table = Table {
         ),
         ("v", Kind::Value),
     ],
-    beyond: include_str!("flags/kube-controller-manager.txt"),
+    beyond: include_str!("flags.txt"),
 };
 
 /// What every controller works with.
-pub struct Shared {
+struct Shared {
     client: Client,
     events: Recorder,
     stores: Vec<Arc<Store>>,
@@ -145,8 +144,8 @@ static STORES: &[&LazyLock<Arc<Resource>>] = &[
 ];
 
 /// The applet `kube-controller-manager`.
-pub fn run_controller_manager(args: Vec<OsString>) -> ExitCode {
-    crate::component("kube-controller-manager", args, FLAGS, |flags| {
+pub fn run(args: Vec<OsString>) -> ExitCode {
+    component::run("kube-controller-manager", args, FLAGS, |flags| {
         Box::pin(manage(flags))
     })
 }
@@ -209,11 +208,11 @@ async fn manage(flags: Flags) -> Result<(), String> {
     let path = flags.get("kubeconfig").ok_or("--kubeconfig is required")?;
     let client = Client::from_kubeconfig(Path::new(path), "kube-controller-manager")?;
     let settings = Settings::read(&flags)?;
-    crate::health::serve(&flags, 10257).await?;
+    component::health::serve(&flags, 10257).await?;
     if flags.switch("leader-elect", true) {
         tokio::select! {
-            () = crate::leader::lead(&client, "kube-controller-manager") => {}
-            () = crate::terminated() => return Ok(()),
+            () = kube_client::leader::lead(&client, "kube-controller-manager", component::leadership_lost) => {}
+            () = component::terminated() => return Ok(()),
         }
     }
     let stores: Vec<Arc<Store>> = STORES
@@ -229,7 +228,7 @@ async fn manage(flags: Flags) -> Result<(), String> {
     for store in &shared.stores {
         tokio::spawn(Arc::clone(store).run(shared.client.clone()));
     }
-    crate::terminated().await;
+    component::terminated().await;
     Ok(())
 }
 
@@ -311,14 +310,6 @@ fn owner(object: &Value, resource: &Resource) -> Value {
 /// Whether the object's controller is the one of that uid.
 fn owned_by(object: &Value, uid: &str) -> bool {
     object::controller_of(object).is_some_and(|owner| text(owner, "uid") == uid)
-}
-
-/// An object with kind and version, which items of lists lack.
-pub(crate) fn typed(resource: &Resource, object: &Value) -> Value {
-    let mut object = object.clone();
-    object::set(&mut object, "apiVersion", json!(resource.api_version()));
-    object::set(&mut object, "kind", json!(resource.kind));
-    object
 }
 
 /// Whether a Pod counts: neither finished nor being deleted.

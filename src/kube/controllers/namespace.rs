@@ -4,14 +4,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use component::now;
 use kube_api::object::{self, list, set, text};
 use kube_api::resources::Registry;
+use kube_client::{Queue, Result, work};
 use serde_json::{Value, json};
 
 use super::Shared;
-use crate::app::now;
-use crate::client::Result;
-use crate::reflector::{Queue, work};
 
 /// Starts the controller.
 pub fn start(shared: &Arc<Shared>) {

@@ -4,14 +4,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use component::now;
 use kube_api::object::{self, at, int, map, set, text};
 use kube_api::selector::LabelSelector;
+use kube_client::{Queue, Result, work};
 use serde_json::{Map, Value, json};
 
 use super::Shared;
-use crate::app::now;
-use crate::client::Result;
-use crate::reflector::{Queue, work};
 
 /// How long an evicted Pod that does not go counts as one that will.
 const PATIENCE: i64 = 2 * 60;

@@ -1,7 +1,6 @@
-//! Local copies of what the API holds, kept by list and watch, and the queues that
-//! controllers work from.
+//! Informers: local caches of API objects, kept current by list and watch.
 
-use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
+use std::collections::{BTreeMap, HashSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,9 +8,9 @@ use kube_api::object;
 use kube_api::resources::Resource;
 use parking_lot::{Mutex, RwLock};
 use serde_json::Value;
-use tokio::sync::{Notify, watch};
+use tokio::sync::watch;
 
-use crate::client::Client;
+use crate::{Client, Event};
 
 type Handler = Box<dyn Fn(Option<&Value>, Option<&Value>) + Send + Sync>;
 
@@ -157,7 +156,7 @@ impl Store {
                     failures += 1;
                     // A moment's silence is no news, and a long one is told less often.
                     if failures > 4 && failures.is_power_of_two() {
-                        crate::log::warning(&format!(
+                        component::log::warning(&format!(
                             "failed to list *v1.{}: {error}",
                             self.resource.kind
                         ));
@@ -169,7 +168,7 @@ impl Store {
         }
     }
 
-    async fn once(&self, client: &Client) -> crate::client::Result<()> {
+    async fn once(&self, client: &Client) -> crate::Result<()> {
         let mut list = client.list(self.resource, "", &self.query).await?;
         let version = object::resource_version(&list).to_string();
         let items = match list.get_mut("items").map(Value::take) {
@@ -178,118 +177,15 @@ impl Store {
         };
         self.replace(items);
         self.synced.send_replace(true);
-        let mut lines = client.watch(self.resource, &version, &self.query).await?;
-        while let Some(mut event) = lines.next().await {
-            let object = event["object"].take();
-            match event["type"].as_str() {
-                Some("ADDED" | "MODIFIED") => self.put(object),
-                Some("DELETED") => self.remove(&object::key(&object)),
-                Some("BOOKMARK") => {}
-                // Too old, or the server is in trouble: start over with a list.
-                _ => return Ok(()),
+        let mut watch = client.watch(self.resource, &version, &self.query).await?;
+        // However the watch ends, the next step is a new list.
+        while let Ok(Some(event)) = watch.next().await {
+            match event {
+                Event::Applied(object) => self.put(object),
+                Event::Deleted(object) => self.remove(&object::key(&object)),
+                Event::Bookmark(_) => {}
             }
         }
         Ok(())
-    }
-}
-
-#[derive(Default)]
-struct Work {
-    pending: VecDeque<String>,
-    waiting: HashSet<String>,
-    running: HashSet<String>,
-    failures: HashMap<String, u32>,
-}
-
-/// Keys to be worked on: each at most once at a time, none forgotten.
-#[derive(Default)]
-pub struct Queue {
-    work: Mutex<Work>,
-    wake: Notify,
-}
-
-impl Queue {
-    /// An empty queue.
-    pub fn new() -> Arc<Queue> {
-        Arc::new(Queue::default())
-    }
-
-    /// Adds a key.
-    pub fn add(&self, key: impl Into<String>) {
-        let key = key.into();
-        let mut work = self.work.lock();
-        if work.waiting.insert(key.clone()) && !work.running.contains(&key) {
-            work.pending.push_back(key);
-            self.wake.notify_one();
-        }
-    }
-
-    /// Adds a key later.
-    pub fn add_after(self: &Arc<Self>, key: impl Into<String>, delay: Duration) {
-        let (queue, key) = (Arc::clone(self), key.into());
-        tokio::spawn(async move {
-            tokio::time::sleep(delay).await;
-            queue.add(key);
-        });
-    }
-
-    async fn next(&self) -> String {
-        loop {
-            {
-                let mut work = self.work.lock();
-                if let Some(key) = work.pending.pop_front() {
-                    work.waiting.remove(&key);
-                    work.running.insert(key.clone());
-                    if !work.pending.is_empty() {
-                        self.wake.notify_one();
-                    }
-                    return key;
-                }
-            }
-            self.wake.notified().await;
-        }
-    }
-
-    /// Ends the work on a key; after a failure it comes back with growing delay.
-    fn done(self: &Arc<Self>, key: String, failed: bool) {
-        let mut work = self.work.lock();
-        work.running.remove(&key);
-        if work.waiting.contains(&key) {
-            work.pending.push_back(key.clone());
-            self.wake.notify_one();
-        }
-        if !failed {
-            work.failures.remove(&key);
-            return;
-        }
-        let count = work.failures.entry(key.clone()).or_insert(0);
-        *count = (*count + 1).min(14);
-        let delay = Duration::from_millis(5 << *count).min(Duration::from_secs(30));
-        drop(work);
-        self.add_after(key, delay);
-    }
-}
-
-/// Works a queue off with `workers` tasks.
-pub fn work<F, Fut>(name: &'static str, queue: &Arc<Queue>, workers: usize, sync: F)
-where
-    F: Fn(String) -> Fut + Clone + Send + Sync + 'static,
-    Fut: Future<Output = crate::client::Result<()>> + Send,
-{
-    for _ in 0..workers {
-        let (queue, sync) = (Arc::clone(queue), sync.clone());
-        tokio::spawn(async move {
-            loop {
-                let key = queue.next().await;
-                let result = sync(key.clone()).await;
-                if let Err(error) = &result
-                    && !error.is_conflict()
-                    && !error.is_not_found()
-                {
-                    crate::log::warning(&format!("{name}: {key}: {error}"));
-                }
-                queue.done(key, result.is_err());
-            }
-        });
     }
 }

@@ -4,15 +4,14 @@
 use std::sync::Arc;
 
 use base64::Engine as _;
+use component::{now, random};
 use kube_api::certificate::Validity;
 use kube_api::object::{self, int, list, set, text};
 use kube_api::signing::{self, Request};
+use kube_client::{Error, Queue, Result, work};
 use serde_json::{Value, json};
 
 use super::Shared;
-use crate::app::{now, random};
-use crate::client::{ClientError, Result};
-use crate::reflector::{Queue, work};
 
 /// Where the authority is, and how long what it signs is good.
 pub struct Authority {
@@ -96,7 +95,7 @@ fn answer(authority: &Authority, current: &Value) -> Result<Option<Value>> {
                 "status.certificate",
                 json!(base64.encode(pem)),
             ),
-            Err(error) => return Err(ClientError::Transport(error)),
+            Err(error) => return Err(Error::Connection(error)),
         },
         Err(why) => {
             let time = kube_api::time::rfc3339(now());

@@ -4,16 +4,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use component::now;
 use kube_api::object::{self, annotation, at, flag, int, set, set_annotation, text};
+use kube_client::{Queue, Recorder, Result, Store, work};
 use serde_json::{Value, json};
 
 use super::claim::claim;
 use super::rollout::{self, Old};
 use super::{Shared, owned_by, owner, template, typed};
-use crate::app::now;
-use crate::client::Result;
-use crate::recorder::Recorder;
-use crate::reflector::{Queue, Store, work};
 
 mod status;
 

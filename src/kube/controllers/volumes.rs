@@ -8,12 +8,11 @@ use std::sync::Arc;
 use kube_api::object::{self, at, list, set, text};
 use kube_api::quantity::Quantity;
 use kube_api::selector::LabelSelector;
+use kube_client::{Queue, Result, work};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use super::Shared;
-use crate::client::Result;
-use crate::reflector::{Queue, work};
 
 /// All is looked at together: a volume that becomes free may be any claim's.
 const ALL: &str = "all";

@@ -4,11 +4,10 @@
 use std::sync::Arc;
 
 use kube_api::object::{self, at, set};
+use kube_client::{Queue, Result, work};
 use serde_json::json;
 
 use super::Shared;
-use crate::client::Result;
-use crate::reflector::{Queue, work};
 
 const ROOT_CA: &str = "kube-root-ca.crt";
 

@@ -5,11 +5,10 @@ use std::sync::Arc;
 
 use kube_api::object::{self, at, int, list, set, text};
 use kube_api::selector::LabelSelector;
+use kube_client::{Queue, Result, Store, work};
 use serde_json::{Value, json};
 
 use super::{Shared, owner};
-use crate::client::Result;
-use crate::reflector::{Queue, Store, work};
 
 const SERVICE_LABEL: &str = "kubernetes.io/service-name";
 const MANAGED_BY: &str = "endpointslice.kubernetes.io/managed-by";

@@ -5,16 +5,14 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use component::now;
 use kube_api::object::{self, at, condition, flag, list, set, text};
+use kube_api::placement::tolerates;
+use kube_client::{Queue, Recorder, Result, Store, work};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use super::Shared;
-use crate::app::now;
-use crate::client::Result;
-use crate::recorder::Recorder;
-use crate::reflector::{Queue, Store, work};
-use crate::scheduler::filter::tolerates;
 
 const NOT_READY: &str = "node.kubernetes.io/not-ready";
 const UNREACHABLE: &str = "node.kubernetes.io/unreachable";

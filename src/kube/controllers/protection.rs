@@ -5,11 +5,10 @@
 use std::sync::Arc;
 
 use kube_api::object::{self, list, set, text};
+use kube_client::{Queue, Result, work};
 use serde_json::{Value, json};
 
 use super::Shared;
-use crate::client::Result;
-use crate::reflector::{Queue, work};
 
 const CLAIMS: &str = "kubernetes.io/pvc-protection";
 const VOLUMES: &str = "kubernetes.io/pv-protection";

@@ -4,17 +4,16 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use component::now;
 use futures_util::future::join_all;
 use kube_api::object::{self, at, int, set, text};
 use kube_api::selector::LabelSelector;
+use kube_client::{Error, Queue, Result, Store, work};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use super::claim::claim;
 use super::{Shared, active, available, owner, template, typed};
-use crate::app::now;
-use crate::client::{ClientError, Result};
-use crate::reflector::{Queue, Store, work};
 
 /// How many Pods are made or deleted in one go.
 const BURST: usize = 500;
@@ -225,7 +224,7 @@ impl Controller {
         key: &str,
         set: &Value,
         mine: &[Arc<Value>],
-        failure: Option<&ClientError>,
+        failure: Option<&Error>,
     ) -> Result<()> {
         let labels = LabelSelector::from_object(
             &json!({"matchLabels": at(set, "spec.template.metadata.labels")}),

@@ -6,11 +6,10 @@ use std::time::Duration;
 
 use kube_api::object::{self, flag, list, text};
 use kube_api::resources;
+use kube_client::{Queue, Result, Store, work};
 use serde_json::{Value, json};
 
 use super::Shared;
-use crate::client::Result;
-use crate::reflector::{Queue, Store, work};
 
 /// Starts the controller.
 pub fn start(shared: &Arc<Shared>) {

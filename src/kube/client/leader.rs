@@ -5,26 +5,20 @@
 
 use std::time::Duration;
 
+use component::log;
+use component::{hostname, now_micro, uuid};
 use kube_api::object::{self, set, text};
 use kube_api::resources;
 use serde_json::json;
 
-use crate::app::{now_micro, uuid};
-use crate::client::{Client, ClientError};
-use crate::log;
+use crate::{Client, Error};
 
 const DURATION: Duration = Duration::from_secs(15);
 const RENEW_WITHIN: Duration = Duration::from_secs(10);
 const RETRY: Duration = Duration::from_secs(2);
 
-fn host() -> String {
-    std::fs::read_to_string("/proc/sys/kernel/hostname")
-        .map(|name| name.trim().to_string())
-        .unwrap_or_default()
-}
-
 /// One try to get or keep the lease.
-async fn try_hold(client: &Client, name: &str, identity: &str) -> Result<bool, ClientError> {
+async fn try_hold(client: &Client, name: &str, identity: &str) -> Result<bool, Error> {
     let leases = &resources::LEASES;
     let time = now_micro();
     let stamp = kube_api::time::rfc3339_micro(time);
@@ -46,7 +40,7 @@ async fn try_hold(client: &Client, name: &str, identity: &str) -> Result<bool, C
     let renewed = kube_api::time::parse_micro(text(&lease, "spec.renewTime")).unwrap_or(0);
     let valid = time - renewed < i64::try_from(DURATION.as_micros()).unwrap_or(i64::MAX);
     let ours = holder == identity;
-    let left_behind = holder.split('_').next() == Some(host().as_str());
+    let left_behind = holder.split('_').next() == Some(hostname().as_str());
     if !ours && !holder.is_empty() && valid && !left_behind {
         return Ok(false);
     }
@@ -60,10 +54,10 @@ async fn try_hold(client: &Client, name: &str, identity: &str) -> Result<bool, C
     client.update(leases, &lease, "").await.map(|_| true)
 }
 
-/// Waits until this process leads, and keeps the lease in the background. When it is
-/// lost, the process ends, as the reference does.
-pub async fn lead(client: &Client, name: &'static str) {
-    let identity = format!("{}_{}", host(), uuid());
+/// Waits until this process leads, and keeps the lease in the background. Calls `lost`
+/// if the lease cannot be renewed.
+pub async fn lead(client: &Client, name: &'static str, lost: fn() -> !) {
+    let identity = format!("{}_{}", hostname(), uuid());
     log::info(&format!(
         "attempting to acquire leader lease kube-system/{name}..."
     ));
@@ -96,8 +90,7 @@ pub async fn lead(client: &Client, name: &'static str) {
                 last = tokio::time::Instant::now();
             }
             if matches!(kept, Ok(Ok(false))) || last.elapsed() > RENEW_WITHIN {
-                log::error("leaderelection lost");
-                std::process::exit(1);
+                lost();
             }
         }
     });

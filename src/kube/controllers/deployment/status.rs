@@ -1,11 +1,11 @@
 //! The status of a Deployment: counts and conditions, without IO.
 
+use component::now;
 use kube_api::object::{self, at, flag, int, list, set, text};
 use serde_json::{Value, json};
 
 use super::super::rollout;
 use super::replicas;
-use crate::app::now;
 
 /// Whether the roll-out is over: everything wanted is new and available.
 pub(super) fn complete(deployment: &Value, sets: &[Value], new: usize) -> bool {

@@ -1,5 +1,7 @@
 //! The scheduler: finds a node for each Pod that has none.
 
+#![forbid(unsafe_code)]
+
 use std::collections::HashMap;
 use std::ffi::OsString;
 use std::path::Path;
@@ -7,19 +9,16 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
+use component::flags::{Flags, Kind, Table};
+use component::now;
 use kube_api::object::{self, at, text};
 use kube_api::resources;
+use kube_client::{Client, Queue, Recorder, Result, Store, work};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
-use crate::app::now;
-use crate::client::{Client, Result};
-use crate::flags::{Flags, Kind, Table};
-use crate::recorder::Recorder;
-use crate::reflector::{Queue, Store, work};
-
 mod claims;
-pub mod filter;
+mod filter;
 
 const NAME: &str = "default-scheduler";
 
@@ -50,7 +49,7 @@ const FLAGS: Table = Table {
         ("secure-port", Kind::Value),
         ("v", Kind::Value),
     ],
-    beyond: include_str!("flags/kube-scheduler.txt"),
+    beyond: include_str!("flags.txt"),
 };
 
 struct Scheduler {
@@ -65,8 +64,8 @@ struct Scheduler {
 }
 
 /// The applet `kube-scheduler`.
-pub fn run_scheduler(args: Vec<OsString>) -> ExitCode {
-    crate::component("kube-scheduler", args, FLAGS, |flags| {
+pub fn run(args: Vec<OsString>) -> ExitCode {
+    component::run("kube-scheduler", args, FLAGS, |flags| {
         Box::pin(schedule(flags))
     })
 }
@@ -74,11 +73,11 @@ pub fn run_scheduler(args: Vec<OsString>) -> ExitCode {
 async fn schedule(flags: Flags) -> std::result::Result<(), String> {
     let path = flags.get("kubeconfig").ok_or("--kubeconfig is required")?;
     let client = Client::from_kubeconfig(Path::new(path), "kube-scheduler")?;
-    crate::health::serve(&flags, 10259).await?;
+    component::health::serve(&flags, 10259).await?;
     if flags.switch("leader-elect", true) {
         tokio::select! {
-            () = crate::leader::lead(&client, "kube-scheduler") => {}
-            () = crate::terminated() => return Ok(()),
+            () = kube_client::leader::lead(&client, "kube-scheduler", component::leadership_lost) => {}
+            () = component::terminated() => return Ok(()),
         }
     }
 
@@ -125,7 +124,7 @@ async fn schedule(flags: Flags) -> std::result::Result<(), String> {
     for store in [&scheduler.pods, &scheduler.nodes, &scheduler.claims] {
         tokio::spawn(Arc::clone(store).run(scheduler.client.clone()));
     }
-    crate::terminated().await;
+    component::terminated().await;
     Ok(())
 }
 
@@ -188,7 +187,7 @@ impl Scheduler {
         if self.assumed.lock().contains_key(key) {
             return Ok(());
         }
-        let pod = super::controllers::typed(self.pods.resource, &pod);
+        let pod = object::typed(self.pods.resource, &pod);
         let nodes = self.nodes.all();
         if let Some(why) = claims::trouble(&pod, |key| self.claims.get(key)) {
             let none = format!("0/{} nodes are available:", nodes.len());
@@ -270,7 +269,7 @@ impl Scheduler {
             |c| text(c, "lastTransitionTime").to_string(),
         );
         let mut new = pod.clone();
-        crate::rest::subresources::set_condition(
+        object::set_condition(
             &mut new,
             json!({"type": "PodScheduled", "status": "False",
             "reason": "Unschedulable", "message": why, "lastTransitionTime": since}),

@@ -1,0 +1,109 @@
+//! Work queues with deduplication and exponential back-off.
+
+use std::collections::{HashMap, HashSet, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::sync::Notify;
+
+#[derive(Default)]
+struct Work {
+    pending: VecDeque<String>,
+    waiting: HashSet<String>,
+    running: HashSet<String>,
+    failures: HashMap<String, u32>,
+}
+
+/// Keys to be worked on: each at most once at a time, none forgotten.
+#[derive(Default)]
+pub struct Queue {
+    work: Mutex<Work>,
+    wake: Notify,
+}
+
+impl Queue {
+    /// An empty queue.
+    pub fn new() -> Arc<Queue> {
+        Arc::new(Queue::default())
+    }
+
+    /// Adds a key.
+    pub fn add(&self, key: impl Into<String>) {
+        let key = key.into();
+        let mut work = self.work.lock();
+        if work.waiting.insert(key.clone()) && !work.running.contains(&key) {
+            work.pending.push_back(key);
+            self.wake.notify_one();
+        }
+    }
+
+    /// Adds a key later.
+    pub fn add_after(self: &Arc<Self>, key: impl Into<String>, delay: Duration) {
+        let (queue, key) = (Arc::clone(self), key.into());
+        tokio::spawn(async move {
+            tokio::time::sleep(delay).await;
+            queue.add(key);
+        });
+    }
+
+    async fn next(&self) -> String {
+        loop {
+            {
+                let mut work = self.work.lock();
+                if let Some(key) = work.pending.pop_front() {
+                    work.waiting.remove(&key);
+                    work.running.insert(key.clone());
+                    if !work.pending.is_empty() {
+                        self.wake.notify_one();
+                    }
+                    return key;
+                }
+            }
+            self.wake.notified().await;
+        }
+    }
+
+    /// Ends the work on a key; after a failure it comes back with growing delay.
+    fn done(self: &Arc<Self>, key: String, failed: bool) {
+        let mut work = self.work.lock();
+        work.running.remove(&key);
+        if work.waiting.contains(&key) {
+            work.pending.push_back(key.clone());
+            self.wake.notify_one();
+        }
+        if !failed {
+            work.failures.remove(&key);
+            return;
+        }
+        let count = work.failures.entry(key.clone()).or_insert(0);
+        *count = (*count + 1).min(14);
+        let delay = Duration::from_millis(5 << *count).min(Duration::from_secs(30));
+        drop(work);
+        self.add_after(key, delay);
+    }
+}
+
+/// Works a queue off with `workers` tasks.
+pub fn work<F, Fut>(name: &'static str, queue: &Arc<Queue>, workers: usize, sync: F)
+where
+    F: Fn(String) -> Fut + Clone + Send + Sync + 'static,
+    Fut: Future<Output = crate::Result<()>> + Send,
+{
+    for _ in 0..workers {
+        let (queue, sync) = (Arc::clone(queue), sync.clone());
+        tokio::spawn(async move {
+            loop {
+                let key = queue.next().await;
+                let result = sync(key.clone()).await;
+                if let Err(error) = &result
+                    && !error.is_conflict()
+                    && !error.is_not_found()
+                {
+                    component::log::warning(&format!("{name}: {key}: {error}"));
+                }
+                queue.done(key, result.is_err());
+            }
+        });
+    }
+}
