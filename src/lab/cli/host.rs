@@ -6,13 +6,15 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use lab_format::model::Cluster;
+use lab_format::{model::Cluster, session};
 use nix::{
     sys::statvfs::{FsFlags, Statvfs, statvfs},
-    unistd::{AccessFlags, access},
+    unistd::{AccessFlags, Uid, access},
 };
 
-use crate::{error::Error, interrupt, stage};
+/// Set by `verify` and `grade` to their process ID, in the runs that they start. Such a run
+/// ends with its parent.
+pub const PARENT: &str = "KUBEDRILL_PARENT";
 
 const MIB: u64 = 1 << 20;
 
@@ -22,7 +24,7 @@ const FULL_BYTES: u64 = MIB;
 /// The directory for running labs, and the environment variable that overrides it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Home {
-    path: PathBuf,
+    pub path: PathBuf,
     variable: &'static str,
 }
 
@@ -31,11 +33,11 @@ impl Home {
     ///
     /// # Errors
     /// The environment doesn't determine a directory.
-    pub fn of_sessions() -> Result<Self, Error> {
+    pub fn of_sessions() -> Result<Self, session::Error> {
         // Runs started by `verify` and `grade` live in a temporary directory.
-        let is_run = env::var_os(interrupt::PARENT).is_some();
+        let is_run = env::var_os(PARENT).is_some();
         Ok(Self {
-            path: stage::home()?,
+            path: session::home(Uid::effective().is_root())?,
             variable: if is_run { TEMPORARY } else { "KUBEDRILL_HOME" },
         })
     }

@@ -34,11 +34,9 @@ use signal_hook::{
 
 use crate::{
     error::{self, Error},
+    host::PARENT,
     sitting,
 };
-
-/// Environment variable with the PID of the parent that this run must not outlive.
-pub const PARENT: &str = "KUBEDRILL_PARENT";
 
 /// Environment variable that makes kubedrill delete the session directory in its only argument. The
 /// value is the status to exit with.

@@ -21,8 +21,7 @@ use time::OffsetDateTime;
 use crate::{
     args, breaking,
     error::Error,
-    host::{Home, Needs},
-    interrupt,
+    host::{Home, Needs, PARENT},
     looking::Looking,
     render::Pace,
     tools,
@@ -49,9 +48,7 @@ pub struct Stage {
 
 /// The directory that holds this user's sessions and results.
 pub fn home() -> Result<std::path::PathBuf, Error> {
-    Ok(lab_format::session::home(
-        nix::unistd::Uid::effective().is_root(),
-    )?)
+    Ok(Home::of_sessions()?.path)
 }
 
 /// The binaries to use instead of ours.
@@ -304,7 +301,7 @@ impl Drop for Stage {
 /// # Errors
 /// The file can't be written.
 pub fn keep_best(kind: Kind, name: &str, result: Best) -> Result<(), Error> {
-    if std::env::var_os(interrupt::PARENT).is_some() {
+    if std::env::var_os(PARENT).is_some() {
         return Ok(());
     }
     progress::keep(&home()?, kind, name, result).map_err(|source| Error::Io {

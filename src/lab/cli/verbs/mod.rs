@@ -8,6 +8,7 @@ mod lint;
 mod list;
 mod new;
 mod play;
+mod proof;
 mod scenario;
 mod schema;
 mod shell;
@@ -17,6 +18,7 @@ mod stop;
 mod submissions;
 mod verify;
 mod verify_pack;
+mod which;
 
 use std::path::Path;
 

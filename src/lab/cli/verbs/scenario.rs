@@ -17,7 +17,7 @@ use serde::de::DeserializeOwned;
 use crate::{
     args::Engine,
     error::{Error, status},
-    interrupt,
+    host,
     limits::Limits,
 };
 
@@ -120,7 +120,7 @@ pub fn run_program<T: DeserializeOwned>(
         .args(args)
         .args(["--again", "--format", "json", "--seed", &seed.to_string()])
         .env("KUBEDRILL_HOME", home.path())
-        .env(interrupt::PARENT, std::process::id().to_string())
+        .env(host::PARENT, std::process::id().to_string())
         .stdin(input)
         .stdout(Stdio::piped())
         .stderr(stderr);

@@ -2,47 +2,23 @@
 
 use std::io::{self, IsTerminal};
 
-use lab_format::session::Session;
 use sandbox::{Exec, Fabric};
 
-use super::check;
+use super::which::{meant, running};
 use crate::{
     args::Shell,
     error::{Error, status},
     page::Page,
-    sitting, stage,
 };
 
 /// The exit status of a shell that was killed because its node stopped.
 const KILLED: u8 = 137;
 
-/// The running lab of an exam. `wanted` names the lab or the exam; `None` matches any.
-fn lab_of_an_exam(wanted: Option<&str>) -> Result<Option<Session>, Error> {
-    for room in Session::all(&sitting::home(&stage::home()?))? {
-        let labs = Session::all(room.dir())?;
-        let mut fitting = labs
-            .into_iter()
-            .filter(|lab| wanted.is_none_or(|name| name == lab.name || name == room.name));
-        if let Some(lab) = fitting.find(Session::is_running) {
-            return Ok(Some(lab));
-        }
-    }
-    Ok(None)
-}
-
-/// Finds a running lab, either standalone or in an exam.
-pub(super) fn running(wanted: Option<&str>) -> Result<Session, Error> {
-    match super::running(wanted) {
-        Ok(session) => Ok(session),
-        Err(error) => lab_of_an_exam(wanted)?.ok_or(error),
-    }
-}
-
 pub fn run(args: &Shell) -> Result<u8, Error> {
     // A lab's name alone means its first node.
     let (wanted, wanted_node) = match &args.lab {
         Some(lab) => (Some(lab.as_str()), args.node.clone()),
-        None => check::meant(args.node.as_deref(), None)?,
+        None => meant(args.node.as_deref(), None)?,
     };
     let session = running(wanted)?;
     let Some(fabric) = Fabric::attach(&session.fabric_dir())? else {

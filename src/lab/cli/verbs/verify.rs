@@ -4,17 +4,15 @@ use std::{
     cmp::Reverse,
     collections::{BTreeMap, VecDeque},
     sync::Mutex,
-    time::Duration,
 };
 
-use grade::{
-    Outcome, Report,
-    verdict::{CheckReport, points},
-};
+use grade::{Report, verdict::points};
 use lab_format::{Lab, model::Script, session::random_seed};
-use serde::Serialize;
 
-use super::{scenario, verify_pack};
+use super::{
+    proof::{Proof, seconds, verdicts},
+    scenario, verify_pack,
+};
 use crate::{
     args::{Engine, Format, Verify},
     error::{Error, status},
@@ -57,24 +55,6 @@ const TIME_LIMIT: u64 = 600;
 
 /// A shorter limit for incomplete solutions, which may wait forever.
 const INCOMPLETE_TIME_LIMIT: u64 = 180;
-
-#[derive(Debug, Clone, Serialize)]
-pub(super) struct Proof {
-    /// The lab, or the exam pack.
-    pub lab: String,
-    pub scenario: String,
-    pub repeat: u32,
-    pub seed: u64,
-    pub holds: bool,
-    /// Why the case failed; empty if it passed.
-    pub why: String,
-    pub score: String,
-    pub seconds: f64,
-    /// One letter per check, with `/` between tasks (`pf/p`), for comparing repeats.
-    pub verdicts: String,
-    #[serde(skip)]
-    pub transcript: String,
-}
 
 pub fn run(args: &Verify) -> Result<u8, Error> {
     sandbox::preflight()?;
@@ -340,24 +320,6 @@ fn show(proof: &Proof, format: Format) {
     }
 }
 
-impl Proof {
-    /// A result that counts as failed until its case has run.
-    pub(super) fn open(lab: &str, scenario: &str, repeat: u32, seed: u64) -> Self {
-        Self {
-            lab: lab.to_owned(),
-            scenario: scenario.to_owned(),
-            repeat,
-            seed,
-            holds: false,
-            why: String::new(),
-            score: "no".into(),
-            seconds: 0.0,
-            verdicts: String::new(),
-            transcript: String::new(),
-        }
-    }
-}
-
 fn prove(lab: &Lab, scenario: &Scenario, repeat: u32, engine: &Engine) -> Proof {
     let mut proof = Proof::open(&lab.id, &scenario.name, repeat, lab.seed);
     let limits = Limits {
@@ -384,10 +346,6 @@ fn prove(lab: &Lab, scenario: &Scenario, repeat: u32, engine: &Engine) -> Proof 
         Err(error) => proof.why = error.to_string(),
     }
     proof
-}
-
-pub(super) fn seconds(took: Duration) -> f64 {
-    (took.as_secs_f64() * 1000.0).round() / 1000.0
 }
 
 /// How the report differs from the expected result; empty if it matches.
@@ -426,21 +384,6 @@ fn objection(scenario: &Scenario, report: &Report) -> String {
 fn words(report: &Report) -> String {
     let findings: Vec<String> = report.tasks.iter().flat_map(render::findings).collect();
     findings.join("; ")
-}
-
-/// One letter per check (passed, failed or unknown), with `/` between tasks.
-pub(super) fn verdicts(report: &Report) -> String {
-    let letter = |check: &CheckReport| match check.outcome {
-        Outcome::Passed { .. } => 'p',
-        Outcome::Failed { .. } => 'f',
-        Outcome::CouldNotLook { .. } => 'u',
-    };
-    let tasks: Vec<String> = report
-        .tasks
-        .iter()
-        .map(|task| task.checks.iter().map(letter).collect())
-        .collect();
-    tasks.join("/")
 }
 
 /// One letter per task: `f` if any check failed, else `u` if any is unknown, else `p`.

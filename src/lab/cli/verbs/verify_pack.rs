@@ -6,8 +6,8 @@ use grade::{Paper, verdict::points};
 use lab_format::Lab;
 
 use super::{
+    proof::{Proof, seconds, verdicts},
     scenario::{self, Ran},
-    verify::{Proof, seconds, verdicts},
 };
 use crate::{args::Engine, error::Error};
 

@@ -1,0 +1,48 @@
+//! Works out which running lab, and which of its tasks, a command line refers to.
+
+use lab_format::session::Session;
+
+use crate::{error::Error, find, sitting, stage};
+
+/// Resolves the arguments to a lab and a task. A single argument is a task unless it names a lab, a
+/// session or a running exam.
+pub(super) fn meant<'a>(
+    first: Option<&'a str>,
+    second: Option<&str>,
+) -> Result<(Option<&'a str>, Option<String>), Error> {
+    let home = stage::home()?;
+    let is_lab = match first {
+        Some(first) => {
+            super::named(&home, first).exists()
+                || find::lab(first).is_ok()
+                || sitting::room(&home, first).is_running()
+        }
+        None => true,
+    };
+    Ok(match second {
+        None if !is_lab => (None, first.map(str::to_owned)),
+        task => (first, task.map(str::to_owned)),
+    })
+}
+
+/// The running lab of an exam. `wanted` names the lab or the exam; `None` matches any.
+fn lab_of_an_exam(wanted: Option<&str>) -> Result<Option<Session>, Error> {
+    for room in Session::all(&sitting::home(&stage::home()?))? {
+        let labs = Session::all(room.dir())?;
+        let mut fitting = labs
+            .into_iter()
+            .filter(|lab| wanted.is_none_or(|name| name == lab.name || name == room.name));
+        if let Some(lab) = fitting.find(Session::is_running) {
+            return Ok(Some(lab));
+        }
+    }
+    Ok(None)
+}
+
+/// Finds a running lab, either standalone or in an exam.
+pub(super) fn running(wanted: Option<&str>) -> Result<Session, Error> {
+    match super::running(wanted) {
+        Ok(session) => Ok(session),
+        Err(error) => lab_of_an_exam(wanted)?.ok_or(error),
+    }
+}
