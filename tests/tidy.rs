@@ -7,7 +7,7 @@ use std::process::Command;
 use std::sync::LazyLock;
 use std::{env, fs};
 
-use toml_edit::{DocumentMut, Item, TableLike};
+use toml::{Table, Value};
 
 /// Which crates a crate may use, by their folders in `src/`. `base/testkit` is for tests
 /// alone: any crate may use it there.
@@ -310,16 +310,16 @@ fn text(name: &str) -> String {
     String::from_utf8_lossy(&fs::read(root().join(name)).expect(name)).into_owned()
 }
 
-fn manifest(path: &str) -> DocumentMut {
+fn manifest(path: &str) -> Table {
     text(path)
         .parse()
         .unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 
 /// The names in a section of a manifest; none if there is no such section.
-fn names(manifest: &DocumentMut, section: &str) -> Vec<String> {
-    let table = manifest.get(section).and_then(Item::as_table_like);
-    let names = table.into_iter().flat_map(TableLike::iter);
+fn names(manifest: &Table, section: &str) -> Vec<String> {
+    let table = manifest.get(section).and_then(Value::as_table);
+    let names = table.into_iter().flatten();
     names.map(|(name, _)| name.to_owned()).collect()
 }
 
@@ -347,8 +347,8 @@ fn names_for(folder: &str) -> [String; 2] {
 /// Names of crates and their folders, as the workspace has them.
 fn folders() -> BTreeMap<String, String> {
     let workspace = manifest("Cargo.toml");
-    let crates = workspace["workspace"]["dependencies"].as_table_like();
-    let crates = crates.into_iter().flat_map(TableLike::iter);
+    let crates = workspace["workspace"]["dependencies"].as_table();
+    let crates = crates.into_iter().flatten();
     crates
         .filter_map(|(name, item)| {
             let path = item.get("path")?.as_str()?.strip_prefix("src/")?;
@@ -489,11 +489,13 @@ fn manifests_are_alike() {
         let file = format!("src/{folder}/Cargo.toml");
         let manifest = manifest(&file);
         let mut want = |path: &[&str], expected: &str| {
-            let start = Some(manifest.as_item());
-            let at = path.iter().fold(start, |at, key| at?.get(key));
-            let value = at
-                .map(|item| item.to_string().trim().trim_matches('"').to_owned())
-                .unwrap_or_default();
+            let start = manifest.get(path[0]);
+            let at = path[1..].iter().fold(start, |at, key| at?.get(key));
+            let value = match at {
+                Some(Value::String(text)) => text.clone(),
+                Some(Value::Boolean(flag)) => flag.to_string(),
+                _ => String::new(),
+            };
             if value != expected {
                 found.push(format!(
                     "{file}: {} must be {expected}, is {value:?}",
@@ -615,6 +617,42 @@ fn crates_do_not_call_what_is_not_theirs() {
     none(found);
 }
 
+/// Whether a line of code spells out an escape sequence that sets a colour or a text style.
+fn has_colour_code(line: &str) -> bool {
+    let line = line.to_lowercase();
+    let starts = [
+        r"\x1b[",
+        r"\u{1b}[",
+        r"\u{001b}[",
+        r"\033[",
+        r"\e[",
+        "\x1b[",
+    ];
+    let mut rests = starts.iter().flat_map(|start| line.split(start).skip(1));
+    rests.any(|rest| {
+        rest.trim_start_matches(|c: char| c.is_ascii_digit() || c == ';')
+            .starts_with(['m', '{'])
+    })
+}
+
+#[test]
+fn colours_come_from_owo_colors() {
+    assert!(has_colour_code(r"\x1B[0;1;32m") && has_colour_code(r"\u{1b}[{code}m"));
+    assert!(!has_colour_code(r"\x1b[K"), "erasing a line is allowed");
+    let mut found = Vec::new();
+    for name in files() {
+        if !name.starts_with("src/") || !name.ends_with(".rs") || is_for_tests(name) {
+            continue;
+        }
+        for (line, code) in shipped(&text(name)) {
+            if has_colour_code(code) {
+                found.push(format!("{name}:{line}: a colour code; use owo_colors"));
+            }
+        }
+    }
+    none(found);
+}
+
 #[test]
 fn unsafe_is_forbidden_where_it_is_not_needed() {
     let mut found = Vec::new();
@@ -698,17 +736,17 @@ fn no_machine_is_told_of() {
     }
     let public = concat!("registry+https://github.com/rust-lang/", "crates.io-index");
     for package in manifest("Cargo.lock")["package"]
-        .as_array_of_tables()
+        .as_array()
         .expect("packages")
     {
         let source = package
             .get("source")
-            .and_then(Item::as_str)
+            .and_then(Value::as_str)
             .unwrap_or(public);
         if source != public {
             found.push(format!(
                 "Cargo.lock: {} comes from {source}",
-                package["name"]
+                package["name"].as_str().unwrap_or_default()
             ));
         }
     }

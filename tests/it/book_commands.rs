@@ -183,8 +183,8 @@ fn rows_of_labs(page: &str) -> Vec<(String, Vec<String>)> {
 #[test]
 fn the_book_has_the_labs_in_their_order() {
     let text = fs::read_to_string(labs().join("order.toml")).expect("the order");
-    let order: toml_edit::DocumentMut = text.parse().expect("TOML");
-    let groups = order["group"].as_array_of_tables().expect("groups");
+    let order: toml::Table = text.parse().expect("TOML");
+    let groups = order["group"].as_array().expect("groups");
     let mut groups: Vec<(String, Vec<String>)> = groups
         .iter()
         .map(|group| {

@@ -2,6 +2,8 @@
 
 use std::{env, io::IsTerminal};
 
+use owo_colors::Style;
+
 /// Whether and how to colour.
 #[derive(Debug, Clone, Copy)]
 pub struct Paint {
@@ -37,31 +39,31 @@ impl Paint {
         env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
     }
 
-    fn with(self, code: &str, text: &str) -> String {
+    fn with(self, style: Style, text: &str) -> String {
         if self.on {
-            format!("\x1b[{code}m{text}\x1b[0m")
+            style.style(text).to_string()
         } else {
             text.to_owned()
         }
     }
 
     pub fn bold(self, text: &str) -> String {
-        self.with("1", text)
+        self.with(Style::new().bold(), text)
     }
 
     pub fn dim(self, text: &str) -> String {
-        self.with("2", text)
+        self.with(Style::new().dimmed(), text)
     }
 
     pub fn green(self, text: &str) -> String {
-        self.with("32", text)
+        self.with(Style::new().green(), text)
     }
 
     pub fn red(self, text: &str) -> String {
-        self.with("31", text)
+        self.with(Style::new().red(), text)
     }
 
     pub fn yellow(self, text: &str) -> String {
-        self.with("33", text)
+        self.with(Style::new().yellow(), text)
     }
 }

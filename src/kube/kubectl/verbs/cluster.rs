@@ -15,6 +15,7 @@ use crate::print::{Format, Results};
 use kube_api::object::{list, text};
 use kube_api::request::Target;
 use kube_api::resources;
+use owo_colors::Style;
 use serde_json::{Value, json};
 use std::io::IsTerminal as _;
 
@@ -138,15 +139,21 @@ pub async fn cluster_info(cx: &Cx) -> Outcome {
     let services = services?;
     // As Google's library does when standard output is no terminal: no colours.
     let colour = std::io::stdout().is_terminal() && std::env::var_os("NO_COLOR").is_none();
-    let paint = |code: &str, text: &str| {
+    let paint = |style: Style, text: &str| {
         if colour {
-            format!("\u{1b}[0;{code}m{text}\u{1b}[0m")
+            style.style(text).to_string()
         } else {
             text.to_owned()
         }
     };
-    let line =
-        |name: &str, url: &str| format!("{} is running at {}", paint("32", name), paint("33", url));
+    let (green, yellow) = (Style::new().green(), Style::new().yellow());
+    let line = |name: &str, url: &str| {
+        format!(
+            "{} is running at {}",
+            paint(green, name),
+            paint(yellow, url)
+        )
+    };
     let url = client.url();
     say(line("Kubernetes control plane", &url))?;
     for service in list(&services, "items") {

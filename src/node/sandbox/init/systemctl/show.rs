@@ -2,6 +2,8 @@
 
 use std::fs;
 
+use owo_colors::Style;
+
 use super::super::journal::stamp;
 use super::super::journalctl::bytes;
 use super::super::words::matches;
@@ -150,13 +152,13 @@ pub(super) fn status(units: &[String], options: &Options) -> Result<u8> {
 
 fn describe(name: &str, info: &Info, columns: Option<usize>) -> String {
     let (dot, colour) = match info.active.as_str() {
-        "active" | "reloading" | "activating" => ("●", "\x1b[0;1;32m"),
-        "failed" => ("×", "\x1b[0;1;31m"),
-        _ => ("○", ""),
+        "active" | "reloading" | "activating" => ("●", Style::new().green().bold()),
+        "failed" => ("×", Style::new().red().bold()),
+        _ => ("○", Style::new()),
     };
     let paint = |text: &str| {
-        if colours() && !colour.is_empty() {
-            format!("{colour}{text}\x1b[0m")
+        if colours() {
+            colour.style(text).to_string()
         } else {
             text.to_owned()
         }

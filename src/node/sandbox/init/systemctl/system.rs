@@ -1,5 +1,7 @@
 //! `systemctl status` for the whole node, and the standard targets.
 
+use owo_colors::Style;
+
 use super::super::journal::stamp;
 use super::super::journalctl::host;
 use super::show::{command_line, time_span};
@@ -65,11 +67,11 @@ pub(super) fn status(options: &Options, columns: Option<usize>) -> Result<u8> {
     let failed = units.iter().filter(|(_, info)| info.active == "failed");
     let failed = failed.count();
     let (state, colour) = match failed {
-        0 => ("running", "\x1b[0;1;32m"),
-        _ => ("degraded", "\x1b[0;1;31m"),
+        0 => ("running", Style::new().green().bold()),
+        _ => ("degraded", Style::new().red().bold()),
     };
     let paint = |text: &str| match colours() {
-        true => format!("{colour}{text}\x1b[0m"),
+        true => colour.style(text).to_string(),
         false => text.to_owned(),
     };
     println!("{} {}", paint("●"), host());
