@@ -173,7 +173,7 @@ impl Stage {
         let begun = Instant::now();
         let record = session.load()?;
         let lock = session.lock()?;
-        let mut lab = lab_format::load_with(&record.lab_dir, record.seed, &record.given)?;
+        let mut lab = grade::load_with(&record.lab_dir, record.seed, &record.given)?;
         lab.tasks
             .retain(|task| record.tasks.is_empty() || record.tasks.contains(&task.id));
         let spec: FabricSpec = load(&session.grader_dir().join("fabric.json"))?;

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use lab_format::{Lab, model::Probe};
+use lab_format::Lab;
 
 /// Groups of interchangeable programs, each with the package that provides the first one.
 const TOOLS: [(&[&str], &str); 8] = [
@@ -101,10 +101,7 @@ fn words(script: &str) -> impl Iterator<Item = &str> {
 /// The scripts needed to set up and grade a lab.
 pub fn scripts(lab: &Lab) -> impl Iterator<Item = &str> {
     let checks = lab.tasks.iter().flat_map(|task| &task.checks);
-    let checks = checks.filter_map(|check| match &check.probe {
-        Probe::Command(probe) => Some(probe.script.as_str()),
-        _ => None,
-    });
+    let checks = checks.filter_map(grade::script_of);
     let setup = lab.setup.iter().map(|setup| setup.run.as_str());
     setup.chain(checks).chain(["bash"])
 }

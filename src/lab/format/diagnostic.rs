@@ -1,12 +1,22 @@
 //! What is wrong with a lab file, where, and what was expected.
 
-use std::{fmt, ops::Range, sync::Arc};
+use std::{fmt, io, ops::Range, path::PathBuf, sync::Arc};
+
+/// Why a lab, a pack or `order.toml` could not be loaded.
+#[derive(Debug, thiserror::Error)]
+pub enum LoadError {
+    #[error("could not read {}: {source}", path.display())]
+    Missing { path: PathBuf, source: io::Error },
+    /// All errors in the file, in order. Never empty.
+    #[error("{} {} in {}", .0.len(), if .0.len() == 1 { "error" } else { "errors" }, .0.first().map_or("", |first| first.file()))]
+    Mistakes(Vec<Diagnostic>),
+}
 
 /// One mistake in one file, with the place that shows it.
 #[derive(Debug, Clone)]
 pub struct Diagnostic {
     /// Stable name of the rule, for machines: `lab::unknown-key` and the like.
-    pub code: &'static str,
+    pub code: String,
     /// What is wrong, in one sentence.
     pub message: String,
     /// Byte range in the source; an empty range points between two characters.
@@ -87,13 +97,13 @@ impl Diagnostics {
     /// Adds a mistake at `span`.
     pub fn add(
         &mut self,
-        code: &'static str,
+        code: &str,
         span: Range<usize>,
         message: impl Into<String>,
         label: impl Into<String>,
     ) -> &mut Diagnostic {
         self.found.push(Diagnostic {
-            code,
+            code: code.to_owned(),
             message: message.into(),
             span,
             label: label.into(),
@@ -125,7 +135,21 @@ pub fn nearest<'a>(word: &str, known: &[&'a str]) -> Option<&'a str> {
         .map(|(_, candidate)| candidate)
 }
 
-/// Levenshtein's distance, in characters.
+/// Suggests the closest of `known` for a misspelt word, or returns `otherwise` if none is close.
+pub fn did_you_mean(word: &str, known: &[&str], otherwise: &str) -> String {
+    match nearest(word, known) {
+        Some(near) => format!("did you mean `{near}`?"),
+        None => otherwise.to_owned(),
+    }
+}
+
+/// Joins words with commas, each in backticks.
+pub(crate) fn list(words: &[&str]) -> String {
+    let quoted: Vec<String> = words.iter().map(|word| format!("`{word}`")).collect();
+    quoted.join(", ")
+}
+
+/// Levenshtein distance, in characters.
 fn distance(a: &str, b: &str) -> usize {
     let b: Vec<char> = b.chars().collect();
     let mut row: Vec<usize> = (0..=b.len()).collect();

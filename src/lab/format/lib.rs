@@ -1,34 +1,35 @@
-//! Labs: the format and its mistakes, the values that differ per run, sessions and the best
-//! results on disk, and the kubeadm layout that a lab's nodes start with.
+//! The lab format and its errors, variables, sessions and best results on disk, and the kubeadm
+//! layout that a lab's nodes start with.
 //!
-//! Never here: scoring (that is `grade`), and processes (that is `sandbox`).
+//! Probes and scoring belong in `grade`, and processes in `sandbox`.
 #![forbid(unsafe_code)]
 
+mod cluster;
+pub mod defaults;
 pub mod diagnostic;
 pub mod fault;
 pub mod keep;
 pub mod model;
+pub mod names;
 pub mod order;
 pub mod pack;
-pub mod parse;
-mod parse_check;
-mod parse_cluster;
-mod parse_live;
-mod parse_names;
-pub mod probes;
+mod parse;
 pub mod progress;
 pub mod provision;
 mod read;
+pub mod reference;
 pub mod schema;
+mod scripts;
 pub mod session;
 pub mod standard;
 mod syntax;
-pub mod vars;
+mod table;
+mod vars;
 
+pub use cluster::Cluster;
+pub use diagnostic::LoadError;
 pub use model::Lab;
 pub use order::Order;
-pub use pack::{Pack, load_pack};
-pub use parse::{LoadError, load, load_with};
-
-#[cfg(test)]
-mod tests;
+pub use pack::Pack;
+pub use parse::{Format, ProbeSyntax};
+pub use table::Table;

@@ -1,27 +1,30 @@
 //! The order in which labs are best done, in groups: a file `order.toml` beside the labs'
 //! folders. `kubedrill list` shows the labs so, and a lab that is solved names the next.
 
-use std::{io, path::Path};
+use std::{collections::BTreeMap, io, path::Path};
 
-use crate::{
-    parse::{LoadError, read_file},
-    standard,
-};
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use crate::{diagnostic::LoadError, read::Document, schema, standard};
 
 /// The file's name.
 pub const FILE: &str = "order.toml";
 
 /// The groups, easier ones first; empty where there is no file.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
 pub struct Order {
+    #[serde(default, rename = "group")]
     pub groups: Vec<Group>,
 }
 
-/// Labs that are about the same, easier ones first.
-#[derive(Debug, Clone)]
+/// Labs on the same topic.
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
 pub struct Group {
+    /// The topic, shown as a heading.
     pub about: String,
-    /// Names of folders.
+    /// The names of the labs' directories, easiest first.
+    #[serde(default)]
     pub labs: Vec<String>,
 }
 
@@ -37,17 +40,9 @@ impl Order {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Self::default()),
             Err(source) => return Err(LoadError::Missing { path, source }),
         };
-        read_file(&path.display().to_string(), &text, |reader, mut top| {
-            let mut order = Self::default();
-            for mut fields in top.tables(reader, "group") {
-                let about = fields.required_text(reader, "about");
-                let labs = fields.texts(reader, "labs").unwrap_or_default();
-                fields.finish(reader);
-                order.groups.push(Group { about, labs });
-            }
-            top.finish(reader);
-            order
-        })
+        let document = Document::parse(&path.to_string_lossy(), &text)?;
+        let (order, source) = document.read(&schema::of::<Self>(), &BTreeMap::new())?;
+        source.finish().map(|()| order)
     }
 
     /// The lab that comes after `lab`, whatever group it is in.

@@ -6,11 +6,18 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::Value;
+
 use crate::{
-    diagnostic::nearest,
-    parse::{LoadError, load, read_file},
-    read::{Fields, Reader, list},
-    standard,
+    defaults,
+    diagnostic::{LoadError, did_you_mean, list, nearest},
+    model::Lab,
+    parse::Format,
+    read::Document,
+    schema, standard,
+    table::Table,
 };
 
 /// The domains of the official curriculum of the CKA.
@@ -76,219 +83,168 @@ pub fn misnamed(competency: &str) -> Option<String> {
     })
 }
 
+/// A kubedrill exam pack.
+#[derive(Deserialize, JsonSchema)]
+#[schemars(rename = "packs/NAME.toml")]
+struct PackFile {
+    pack: Pack,
+    #[schemars(length(min = 1))]
+    item: Vec<Item>,
+}
+
 /// An exam.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
 pub struct Pack {
-    /// The file that it was read from.
+    /// The file it was read from.
+    #[serde(skip)]
     pub file: PathBuf,
-    /// The file's name without its ending.
+    /// The file's name without its extension.
     pub id: String,
+    /// A one-line title for lists.
     pub title: String,
-    /// What the learner reads first. Empty means nothing.
+    /// Shown at the start.
+    #[serde(default)]
     pub intro: String,
-    /// The clock.
+    /// The time limit.
+    #[serde(default = "defaults::number::<120>")]
+    #[schemars(range(min = 1, max = 600))]
     pub minutes: u32,
-    /// Percent that pass.
+    /// The percentage needed to pass.
+    #[serde(default = "defaults::number::<66>")]
+    #[schemars(range(min = 1, max = 100))]
     pub pass: u32,
-    /// Never empty. The weights' sum is 100.
+    /// Never empty. The weights add up to 100.
+    #[serde(skip)]
     pub items: Vec<Item>,
 }
 
-/// A lab of a pack.
-#[derive(Debug, Clone)]
+/// A lab in the exam.
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
 pub struct Item {
-    /// The lab's id.
+    /// The id of a lab next to the directory `packs`. Each lab can appear only once.
     pub lab: String,
-    /// The lab's folder.
+    /// The lab's directory.
+    #[serde(skip)]
     pub dir: PathBuf,
+    /// The lab's title.
+    #[serde(skip)]
     pub title: String,
-    /// Those of its tasks that are asked, at least one.
+    /// The ids of the tasks to include. Defaults to all.
+    #[serde(default)]
     pub tasks: Vec<String>,
-    /// Percent of the exam.
+    /// The lab's percentage of the exam. The weights must add up to 100.
+    #[schemars(range(min = 1, max = 100))]
     pub weight: u32,
-    /// The official competency that it counts for, as `domain/topic`.
+    /// Which of the lab's competencies it counts towards, as `domain/topic`.
     pub competency: String,
 }
 
-/// Reads the pack in `file`, and its labs far enough to know that they can be asked.
+/// The JSON schema of a pack file.
+pub fn schema() -> Value {
+    schema::of::<PackFile>()
+}
+
+/// Loads the pack in `file`, and checks that its labs load too.
 ///
 /// # Errors
-/// Every mistake in the file at once, or that there is no such file.
-pub fn load_pack(file: &Path) -> Result<Pack, LoadError> {
+/// The file can't be read, or has errors. All of them are returned.
+pub fn load(format: &Format, file: &Path) -> Result<Pack, LoadError> {
     let text = standard::read(file).map_err(|source| LoadError::Missing {
         path: file.to_owned(),
         source,
     })?;
-    read_file(&file.display().to_string(), &text, |reader, top| {
-        read(reader, top, file)
-    })
-}
-
-fn read(reader: &mut Reader, mut top: Fields<'_>, file: &Path) -> Pack {
-    let mut pack = Pack {
-        file: file.to_owned(),
-        id: String::new(),
-        title: String::new(),
-        intro: String::new(),
-        minutes: 0,
-        pass: 0,
-        items: Vec::new(),
-    };
-    match top.table(reader, "pack") {
-        Some(head) => read_head(reader, head, &mut pack),
-        None if top.has("pack") => {}
-        None => {
-            let message = "the file has no [pack] table";
-            let label = "expected [pack] with `id` and `title`";
-            reader
-                .diagnostics
-                .add("lab::missing-key", 0..0, message, label);
+    let document = Document::parse(&file.to_string_lossy(), &text)?;
+    let (PackFile { mut pack, item }, source) = document.read(&schema(), &BTreeMap::new())?;
+    let root = source.root();
+    pack.file = file.to_owned();
+    let stem = file.file_stem().unwrap_or_default().to_string_lossy();
+    if pack.id != stem {
+        let message = "the pack's id does not match the name of its file";
+        root.child("pack")
+            .error("id", "lab::id", message, &format!("expected `{stem}`"));
+    }
+    let shelf = file
+        .parent()
+        .and_then(Path::parent)
+        .unwrap_or(Path::new(".."));
+    let tables: Vec<Table<'_>> = root.children("item").collect();
+    for (mut item, table) in item.into_iter().zip(&tables) {
+        item.validate(table, &pack.items);
+        if let Some(lab) = find_lab(format, table, shelf, &item.lab) {
+            item.resolve(table, lab);
         }
-    }
-    let items = top.tables(reader, "item");
-    if items.is_empty() {
-        let message = "the pack has no [[item]]";
-        let label = "expected one for each lab";
-        reader
-            .diagnostics
-            .add("lab::missing-key", 0..0, message, label);
-    }
-    let place = items.first().map_or(0..0, Fields::span);
-    for fields in items {
-        let item = read_item(reader, fields, &pack);
         pack.items.push(item);
     }
     let sum: u32 = pack.items.iter().map(|item| item.weight).sum();
-    if sum != 100 && !pack.items.is_empty() {
-        let message = format!("the weights' sum is {sum}");
-        reader
-            .diagnostics
-            .add("lab::weights", place, message, "expected 100");
+    if sum != 100
+        && tables.iter().all(|table| table.is_valid("weight"))
+        && let Some(first) = tables.first()
+    {
+        let message = format!("the weights add up to {sum}");
+        first.error("", "lab::weights", &message, "expected 100");
     }
-    top.finish(reader);
-    pack
+    source.finish().map(|()| pack)
 }
 
-fn read_head(reader: &mut Reader, mut head: Fields<'_>, pack: &mut Pack) {
-    pack.id = head.required_text(reader, "id");
-    pack.title = head.required_text(reader, "title");
-    pack.intro = head.text(reader, "intro").unwrap_or_default();
-    pack.minutes = head.integer(reader, "minutes", 1..=600).unwrap_or(120) as u32;
-    pack.pass = head.integer(reader, "pass", 1..=100).unwrap_or(66) as u32;
-    let stem = pack.file.file_stem().unwrap_or_default().to_string_lossy();
-    if !pack.id.is_empty() && pack.id != stem {
-        reader.diagnostics.add(
-            "lab::id",
-            head.span_of("id"),
-            "the pack's id is not the name of its file",
-            format!("expected `{stem}`"),
-        );
-    }
-    head.finish(reader);
-}
-
-fn read_item(reader: &mut Reader, mut fields: Fields<'_>, pack: &Pack) -> Item {
-    let mut item = Item {
-        lab: fields.required_text(reader, "lab"),
-        dir: PathBuf::new(),
-        title: String::new(),
-        tasks: fields.texts(reader, "tasks").unwrap_or_default(),
-        weight: 0,
-        competency: fields.required_text(reader, "competency"),
-    };
-    if fields.has("weight") {
-        item.weight = fields.integer(reader, "weight", 1..=100).unwrap_or(0) as u32;
-    } else {
-        // It is read so that it is known as a key.
-        let _ = fields.integer(reader, "weight", 1..=100);
-        let message = "[[item]] has no `weight`";
-        let label = "expected `weight`: percent of the exam";
-        reader
-            .diagnostics
-            .add("lab::missing-key", fields.span(), message, label);
-    }
-    let domain = item.competency.split('/').next().unwrap_or_default();
-    if !item.competency.is_empty() && !DOMAINS.contains(&domain) {
-        reader.diagnostics.add(
-            "lab::competency",
-            fields.span_of("competency"),
-            format!("the CKA has no domain `{domain}`"),
-            format!("expected `domain/topic` with one of {}", list(&DOMAINS)),
-        );
-    }
-    if pack.items.iter().any(|other| other.lab == item.lab) {
-        reader.diagnostics.add(
-            "lab::duplicate-id",
-            fields.span_of("lab"),
-            format!("the lab `{}` is asked twice", item.lab),
-            "expected each lab once",
-        );
-    }
-    if !item.lab.is_empty() {
-        find_lab(reader, &fields, pack, &mut item);
-    }
-    fields.finish(reader);
-    item
-}
-
-/// Finds the item's lab beside the pack's folder, and its tasks in it.
-fn find_lab(reader: &mut Reader, fields: &Fields<'_>, pack: &Pack, item: &mut Item) {
-    let shelf = pack.file.parent().and_then(Path::parent);
-    let shelf = shelf.unwrap_or_else(|| Path::new(".."));
-    item.dir = shelf.join(&item.lab);
-    let lab = match load(&item.dir, 0) {
-        Ok(lab) => lab,
-        Err(LoadError::Missing { .. }) => {
-            let names = lab_names(shelf);
-            let names: Vec<&str> = names.iter().map(String::as_str).collect();
-            let label = match nearest(&item.lab, &names) {
-                Some(meant) => format!("did you mean `{meant}`?"),
-                None => format!("expected the name of a folder in {}", shelf.display()),
-            };
-            let message = format!("there is no lab `{}`", item.lab);
-            let span = fields.span_of("lab");
-            reader
-                .diagnostics
-                .add("lab::unknown-lab", span, message, label);
-            return;
+impl Item {
+    fn validate(&self, table: &Table<'_>, earlier: &[Self]) {
+        let domain = self.competency.split('/').next().unwrap_or_default();
+        if !DOMAINS.contains(&domain) {
+            let message = format!("the CKA has no domain `{domain}`");
+            let label = format!("expected `domain/topic` with one of {}", list(&DOMAINS));
+            table.error("competency", "lab::competency", &message, &label);
         }
-        Err(error) => {
-            let message = format!("the lab `{}` can't be used", item.lab);
-            let span = fields.span_of("lab");
-            let label = error.to_string();
-            reader
-                .diagnostics
-                .add("lab::broken-lab", span, message, label);
-            return;
-        }
-    };
-    item.title.clone_from(&lab.title);
-    let known: Vec<&str> = lab.tasks.iter().map(|task| task.id.as_str()).collect();
-    for task in &item.tasks {
-        if !known.contains(&task.as_str()) {
-            reader.diagnostics.add(
-                "lab::unknown-task",
-                fields.span_of("tasks"),
-                format!("the lab `{}` has no task `{task}`", item.lab),
-                format!("expected one of {}", list(&known)),
+        if earlier.iter().any(|other| other.lab == self.lab) {
+            let message = format!("the lab `{}` appears twice", self.lab);
+            table.error(
+                "lab",
+                "lab::duplicate-id",
+                &message,
+                "expected each lab once",
             );
         }
     }
-    if item.tasks.is_empty() {
-        item.tasks = known.iter().map(|id| (*id).to_owned()).collect();
+
+    /// Checks the item against its lab, and fills in what comes from the lab.
+    fn resolve(&mut self, table: &Table<'_>, lab: Lab) {
+        let known: Vec<&str> = lab.tasks.iter().map(|task| task.id.as_str()).collect();
+        for task in self.tasks.iter().filter(|id| !known.contains(&id.as_str())) {
+            let message = format!("the lab `{}` has no task `{task}`", lab.id);
+            let label = format!("expected one of {}", list(&known));
+            table.error("tasks", "lab::unknown-task", &message, &label);
+        }
+        if self.tasks.is_empty() {
+            self.tasks = known.iter().map(|id| (*id).to_owned()).collect();
+        }
+        if !lab.competencies.contains(&self.competency) {
+            let known: Vec<&str> = lab.competencies.iter().map(String::as_str).collect();
+            let message = format!("the lab `{}` does not cover `{}`", lab.id, self.competency);
+            let label = format!("expected one of {}", list(&known));
+            table.error("competency", "lab::competency", &message, &label);
+        }
+        self.dir = lab.dir;
+        self.title = lab.title;
     }
-    if !item.competency.is_empty() && !lab.competencies.contains(&item.competency) {
-        let known: Vec<&str> = lab.competencies.iter().map(String::as_str).collect();
-        reader.diagnostics.add(
-            "lab::competency",
-            fields.span_of("competency"),
-            format!(
-                "the lab `{}` does not train `{}`",
-                item.lab, item.competency
-            ),
-            format!("expected one of {}", list(&known)),
-        );
+}
+
+/// Loads the lab `name` from the directory `shelf`. Returns `None` after reporting an error.
+fn find_lab(format: &Format, table: &Table<'_>, shelf: &Path, name: &str) -> Option<Lab> {
+    match format.load(&shelf.join(name), 0, &BTreeMap::new()) {
+        Ok(lab) => return Some(lab),
+        Err(LoadError::Missing { .. }) => {
+            let names = lab_names(shelf);
+            let names: Vec<&str> = names.iter().map(String::as_str).collect();
+            let expected = format!("expected the name of a directory in {}", shelf.display());
+            let message = format!("there is no lab `{name}`");
+            let label = did_you_mean(name, &names, &expected);
+            table.error("lab", "lab::unknown-lab", &message, &label);
+        }
+        Err(error) => {
+            let message = format!("could not load the lab `{name}`");
+            table.error("lab", "lab::broken-lab", &message, &error.to_string());
+        }
     }
+    None
 }
 
 fn lab_names(shelf: &Path) -> Vec<String> {

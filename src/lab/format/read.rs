@@ -1,419 +1,396 @@
-//! Reads TOML tables field by field, renders the templates in their strings and
-//! remembers every mistake, so that an author sees all of them at once.
+//! Reads a TOML file into a serde type, and reports all errors instead of only the first.
+//!
+//! Serde stops at the first error, so the parsed TOML is first compared with the type's schema.
+//! That pass renders templates, reports each mismatch at its span and substitutes a placeholder.
+//! The result always deserializes, which lets validation run on the rest of a broken file. It is
+//! a `serde_json::Value`, so derived code is instantiated for that one deserializer.
 
-use std::{collections::BTreeMap, ops::Range};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+};
 
-use minijinja::{Environment, UndefinedBehavior};
-use toml_edit::{Item, TableLike, Value};
+use serde::de::DeserializeOwned;
+use serde_json::{Map, Value, json};
+use toml::{
+    Spanned,
+    de::{DeTable, DeValue},
+};
 
-use crate::diagnostic::{Diagnostics, nearest};
+use crate::{
+    diagnostic::{Diagnostic, Diagnostics, LoadError, did_you_mean, list},
+    schema::{Shape, Type},
+    syntax,
+    table::Source,
+};
 
-/// What all readers of one file share.
-pub struct Reader {
-    pub diagnostics: Diagnostics,
-    templates: Environment<'static>,
-    vars: minijinja::Value,
+mod template;
+
+use template::Templates;
+
+type Item<'a> = Spanned<DeValue<'a>>;
+
+/// A file that is valid TOML.
+pub(crate) struct Document<'a> {
+    root: DeTable<'a>,
+    diagnostics: Diagnostics,
+}
+
+impl<'a> Document<'a> {
+    /// Parses `text`; `file` is its name in messages. Fails at the first syntax error.
+    pub fn parse(file: &str, text: &'a str) -> Result<Self, LoadError> {
+        let mut diagnostics = Diagnostics::new(file, text);
+        match DeTable::parse(text) {
+            Ok(root) => Ok(Self {
+                root: root.into_inner(),
+                diagnostics,
+            }),
+            Err(error) => {
+                let span = error.span().unwrap_or(0..0);
+                let (message, label) = syntax::explain(text, &span, error.message());
+                diagnostics.add("lab::syntax", span, message, label);
+                Err(LoadError::Mistakes(diagnostics.into_sorted()))
+            }
+        }
+    }
+
+    /// A top-level value as written, neither checked nor rendered. Null if it is absent.
+    pub fn peek(&self, key: &str) -> Value {
+        self.root.get(key).map_or(Value::Null, verbatim)
+    }
+
+    /// Reads the file as a `T`, whose schema is `schema`. The value may contain placeholders:
+    /// validate it, then call [`Source::finish`].
+    pub fn read<T: DeserializeOwned>(
+        self,
+        schema: &Value,
+        vars: &BTreeMap<String, String>,
+    ) -> Result<(T, Source), LoadError> {
+        let mut reader = Reader {
+            templates: Templates::new(vars),
+            diagnostics: self.diagnostics,
+            spans: BTreeMap::new(),
+            invalid: BTreeSet::new(),
+        };
+        let value = reader.table(&self.root, 0..0, Shape(schema), "");
+        match T::deserialize(&value) {
+            Ok(value) => {
+                let source = Source {
+                    diagnostics: reader.diagnostics.into(),
+                    spans: reader.spans,
+                    invalid: reader.invalid,
+                };
+                Ok((value, source))
+            }
+            // Only if a type is stricter than its schema.
+            Err(error) => {
+                reader.error("lab::wrong-type", 0..0, "invalid value", &error.to_string());
+                Err(LoadError::Mistakes(reader.diagnostics.into_sorted()))
+            }
+        }
+    }
+}
+
+/// Compares TOML with a schema. Its methods return `None` after reporting an error, and their
+/// `path` is where the value goes in the result, such as `/task/0/id`.
+struct Reader {
+    templates: Templates,
+    diagnostics: Diagnostics,
+    spans: BTreeMap<String, Range<usize>>,
+    invalid: BTreeSet<String>,
 }
 
 impl Reader {
-    /// Reads with no variables; [`Reader::set_vars`] brings them.
-    pub fn new(diagnostics: Diagnostics) -> Self {
-        let mut templates = Environment::new();
-        // Else a build without assertions does not say which name is undefined.
-        templates.set_debug(true);
-        templates.set_undefined_behavior(UndefinedBehavior::Strict);
-        let none = std::iter::empty::<(&str, &str)>();
-        Self {
-            diagnostics,
-            templates,
-            vars: minijinja::Value::from_pairs(none),
-        }
+    fn error(
+        &mut self,
+        code: &str,
+        span: Range<usize>,
+        message: &str,
+        label: &str,
+    ) -> &mut Diagnostic {
+        self.diagnostics.add(code, span, message, label)
     }
 
-    /// The values that templates see from now on.
-    pub fn set_vars(&mut self, vars: &BTreeMap<String, String>) {
-        let pairs = vars
-            .iter()
-            .map(|(name, value)| (name.as_str(), value.as_str()));
-        self.vars = minijinja::Value::from_pairs(pairs);
-    }
-
-    /// Renders `template`, which stands at `span` in the file. A mistake in it is
-    /// reported there and the template is returned as it is.
-    pub fn render(&mut self, template: &str, span: Range<usize>) -> String {
-        if !template.contains('{') {
-            return template.to_owned();
-        }
-        match self.templates.render_str(template, self.vars.clone()) {
-            Ok(mut text) => {
-                // The engine drops a last line break; scripts and texts keep theirs.
-                if template.ends_with('\n') && !text.ends_with('\n') {
-                    text.push('\n');
-                }
-                text
+    fn value(&mut self, item: &Item<'_>, shape: Shape<'_>, path: &str) -> Option<Value> {
+        let span = item.span();
+        match (shape.kind(), item.get_ref()) {
+            (Type::Boolean, DeValue::Boolean(flag)) => Some((*flag).into()),
+            (Type::Integer, DeValue::Integer(_)) => {
+                self.integer(verbatim(item).as_i64(), span, shape, path)
             }
-            Err(error) => {
-                let place = self.place_in_string(template, &span, error.range());
-                let what = match error.kind() {
-                    minijinja::ErrorKind::UndefinedError => "undefined variable in a template",
-                    _ => "a template that can't be rendered",
+            (Type::Integer, DeValue::String(text)) if shape.accepts_string() => {
+                let text = self.render(text, item.span())?;
+                let Ok(number) = text.parse() else {
+                    let message = format!("{} is `{text}`", key_name(path));
+                    let label = "expected an integer, or a template that produces one";
+                    self.error("lab::wrong-type", span, &message, label);
+                    return None;
                 };
-                let label = error
-                    .detail()
-                    .map_or_else(|| error.to_string(), str::to_owned);
-                self.diagnostics
-                    .add("lab::template", place, what, label)
-                    .help = Some("variables are declared in [vars]".into());
-                template.to_owned()
+                self.integer(Some(number), span, shape, path)
             }
-        }
-    }
-
-    /// Where `range` of the decoded string lies in the file; the whole string if
-    /// escapes make that unclear.
-    fn place_in_string(
-        &self,
-        decoded: &str,
-        span: &Range<usize>,
-        range: Option<Range<usize>>,
-    ) -> Range<usize> {
-        let raw = self
-            .diagnostics
-            .text()
-            .get(span.clone())
-            .unwrap_or_default();
-        match (raw.find(decoded), range) {
-            (Some(offset), Some(range)) => {
-                span.start + offset + range.start..span.start + offset + range.end
+            (Type::String, DeValue::String(text)) => {
+                let rendered = self.render(text, span);
+                if rendered.is_none() {
+                    self.invalid.insert(path.to_owned());
+                }
+                Some(rendered.as_deref().unwrap_or(text).into())
             }
-            _ => span.clone(),
-        }
-    }
-}
-
-/// One table that is being read. Keys that nobody asked for are reported by
-/// [`Fields::finish`].
-pub struct Fields<'a> {
-    table: &'a dyn TableLike,
-    /// How people call it: `[lab]`, `[[task]]`…
-    what: String,
-    span: Range<usize>,
-    asked: Vec<&'static str>,
-}
-
-impl<'a> Fields<'a> {
-    /// Reads `table`, called `what` in messages; `span` is where it stands.
-    pub fn new(table: &'a dyn TableLike, what: impl Into<String>, span: Range<usize>) -> Self {
-        Self {
-            table,
-            what: what.into(),
-            span,
-            asked: Vec::new(),
-        }
-    }
-
-    /// Where the table stands.
-    pub fn span(&self) -> Range<usize> {
-        self.span.clone()
-    }
-
-    /// Where the value of `key` stands; the table's place if there is none.
-    pub fn span_of(&self, key: &str) -> Range<usize> {
-        let key_span = || self.table.key(key).and_then(toml_edit::Key::span);
-        self.table
-            .get(key)
-            .and_then(Item::span)
-            .or_else(key_span)
-            .unwrap_or_else(|| self.span.clone())
-    }
-
-    /// Whether the key is there at all.
-    pub fn has(&self, key: &str) -> bool {
-        self.table.contains_key(key)
-    }
-
-    fn item(&mut self, key: &'static str) -> Option<&'a Item> {
-        self.asked.push(key);
-        self.table.get(key)
-    }
-
-    fn wrong_type(&self, reader: &mut Reader, key: &str, expected: &str, item: &Item) {
-        reader.diagnostics.add(
-            "lab::wrong-type",
-            self.span_of(key),
-            format!("`{key}` of {} is of the wrong type", self.what),
-            format!("expected {expected}, found {}", item.type_name()),
-        );
-    }
-
-    fn missing(&self, reader: &mut Reader, key: &str, expected: &str) {
-        reader.diagnostics.add(
-            "lab::missing-key",
-            self.span.clone(),
-            format!("{} has no `{key}`", self.what),
-            format!("expected `{key}`: {expected}"),
-        );
-    }
-
-    /// A string, its templates rendered; `None` if it is absent or wrong.
-    pub fn text(&mut self, reader: &mut Reader, key: &'static str) -> Option<String> {
-        let item = self.item(key)?;
-        match item.as_str() {
-            Some(text) => Some(reader.render(text, self.span_of(key))),
-            None => {
-                self.wrong_type(reader, key, "a string", item);
+            (Type::Choice, DeValue::String(text)) => self.choice(text, span, shape, path),
+            (Type::List, DeValue::String(_)) if shape.accepts_string() => {
+                Some(vec![self.value(item, shape.item(), path)?].into())
+            }
+            (Type::List, DeValue::Array(items)) => self.list(items, span, shape, path),
+            (Type::Table, DeValue::Table(table)) => Some(self.table(table, span, shape, path)),
+            (Type::Variants, DeValue::Table(table)) => self.variant(table, span, shape, path),
+            (Type::Map, DeValue::Table(table)) => {
+                for (key, value) in table {
+                    self.spans
+                        .insert(format!("{path}/{}", key.get_ref()), value.span());
+                }
+                Some(verbatim(item))
+            }
+            _ => {
+                self.wrong_type(item, shape, path);
                 None
             }
         }
     }
 
-    /// A string that must be there; empty if it is not, which has been reported.
-    pub fn required_text(&mut self, reader: &mut Reader, key: &'static str) -> String {
-        if !self.has(key) {
-            self.asked.push(key);
-            self.missing(reader, key, "a string");
-            return String::new();
-        }
-        self.text(reader, key).unwrap_or_default()
+    fn render(&mut self, text: &str, span: Range<usize>) -> Option<String> {
+        self.templates.render(text, span, &mut self.diagnostics)
     }
 
-    /// A list of strings; one string stands for a list of one. What a template leaves empty is
-    /// left out.
-    pub fn texts(&mut self, reader: &mut Reader, key: &'static str) -> Option<Vec<String>> {
-        let item = self.item(key)?;
-        if let Some(text) = item.as_str() {
-            return Some(vec![reader.render(text, self.span_of(key))]);
-        }
-        let Some(array) = item.as_array() else {
-            self.wrong_type(reader, key, "a list of strings", item);
-            return None;
-        };
-        let mut texts = Vec::new();
-        for value in array {
-            let span = value.span().unwrap_or_else(|| self.span_of(key));
-            match value.as_str() {
-                Some(text) => {
-                    let rendered = reader.render(text, span);
-                    if !rendered.is_empty() || text.is_empty() {
-                        texts.push(rendered);
-                    }
-                }
-                None => {
-                    reader.diagnostics.add(
-                        "lab::wrong-type",
-                        span,
-                        format!("`{key}` of {} holds something that is no string", self.what),
-                        format!("expected a string, found {}", value.type_name()),
-                    );
-                }
-            }
-        }
-        Some(texts)
-    }
-
-    /// A whole number within `range`.
-    pub fn integer(
+    /// `number` is `None` if it doesn't fit in 64 bits.
+    fn integer(
         &mut self,
-        reader: &mut Reader,
-        key: &'static str,
-        range: std::ops::RangeInclusive<i64>,
-    ) -> Option<i64> {
-        let item = self.item(key)?;
-        let Some(number) = item.as_integer() else {
-            self.wrong_type(reader, key, "a whole number", item);
-            return None;
-        };
-        self.within(reader, key, range, number)
+        number: Option<i64>,
+        span: Range<usize>,
+        shape: Shape<'_>,
+        path: &str,
+    ) -> Option<Value> {
+        let range = shape.range();
+        let number = number.filter(|number| range.contains(number));
+        if number.is_none() {
+            let message = format!("{} is out of range", key_name(path));
+            let label = format!("expected {} to {}", range.start(), range.end());
+            self.error("lab::out-of-range", span, &message, &label);
+        }
+        number.map(Value::from)
     }
 
-    /// A whole number within `range`, or a template that gives one.
-    pub fn amount(
+    fn choice(
         &mut self,
-        reader: &mut Reader,
-        key: &'static str,
-        range: std::ops::RangeInclusive<i64>,
-    ) -> Option<i64> {
-        if !self.table.get(key).is_some_and(Item::is_str) {
-            return self.integer(reader, key, range);
+        text: &str,
+        span: Range<usize>,
+        shape: Shape<'_>,
+        path: &str,
+    ) -> Option<Value> {
+        let word = self.render(text, span.clone())?;
+        if shape.choices().any(|(known, _)| known == word) {
+            return Some(word.into());
         }
-        let text = self.text(reader, key)?;
-        let Ok(number) = text.parse() else {
-            reader.diagnostics.add(
-                "lab::wrong-type",
-                self.span_of(key),
-                format!("`{key}` of {} is `{text}`", self.what),
-                "expected a whole number, or a template that gives one",
-            );
-            return None;
-        };
-        self.within(reader, key, range, number)
+        let message = format!("`{word}` is not a valid value for {}", key_name(path));
+        let label = format!("expected {}", shape.expected());
+        self.error(
+            shape.rule().unwrap_or("lab::choice"),
+            span,
+            &message,
+            &label,
+        );
+        None
     }
 
-    fn within(
-        &self,
-        reader: &mut Reader,
-        key: &str,
-        range: std::ops::RangeInclusive<i64>,
-        number: i64,
-    ) -> Option<i64> {
-        if !range.contains(&number) {
-            reader.diagnostics.add(
-                "lab::out-of-range",
-                self.span_of(key),
-                format!("`{key}` of {} is out of range", self.what),
-                format!("expected {} to {}", range.start(), range.end()),
-            );
-            return None;
-        }
-        Some(number)
-    }
-
-    /// A truth value; absent is `None`.
-    pub fn flag(&mut self, reader: &mut Reader, key: &'static str) -> Option<bool> {
-        let item = self.item(key)?;
-        if item.as_bool().is_none() {
-            self.wrong_type(reader, key, "true or false", item);
-        }
-        item.as_bool()
-    }
-
-    /// A table inside this one.
-    pub fn table(&mut self, reader: &mut Reader, key: &'static str) -> Option<Fields<'a>> {
-        let item = self.item(key)?;
-        let Some(table) = item.as_table_like() else {
-            if item.is_array_of_tables() {
-                self.brackets(reader, key, false);
-            } else {
-                self.wrong_type(reader, key, "a table", item);
-            }
-            return None;
-        };
-        Some(Fields::new(table, format!("[{key}]"), self.span_of(key)))
-    }
-
-    /// A list of tables, written `[[key]]` or inline; absent is an empty list.
-    pub fn tables(&mut self, reader: &mut Reader, key: &'static str) -> Vec<Fields<'a>> {
-        let Some(item) = self.item(key) else {
-            return Vec::new();
-        };
-        let what = format!("[[{key}]]");
-        if let Some(tables) = item.as_array_of_tables() {
-            return tables
-                .iter()
-                .map(|table| {
-                    let span = table.span().unwrap_or_else(|| self.span_of(key));
-                    Fields::new(table, what.clone(), span)
-                })
-                .collect();
-        }
-        if item.is_table() {
-            self.brackets(reader, key, true);
-            return Vec::new();
-        }
-        let Some(values) = item.as_array() else {
-            let expected = format!("a list of tables, as in {}", example(key));
-            self.wrong_type(reader, key, &expected, item);
-            return Vec::new();
-        };
-        let mut tables = Vec::new();
-        for value in values {
-            let span = value.span().unwrap_or_else(|| self.span_of(key));
-            match value.as_inline_table() {
-                Some(table) => tables.push(Fields::new(table, what.clone(), span)),
-                None => {
-                    let message = format!(
-                        "`{key}` of {} holds a {}, where a table belongs",
-                        self.what,
-                        value.type_name()
-                    );
-                    let label = format!("expected {}", example(key).trim_matches(['[', ']']));
-                    reader
-                        .diagnostics
-                        .add("lab::wrong-type", span, message, label);
+    fn list(
+        &mut self,
+        items: &[Item<'_>],
+        span: Range<usize>,
+        shape: Shape<'_>,
+        path: &str,
+    ) -> Option<Value> {
+        let mut values = Vec::new();
+        let mut has_errors = false;
+        for item in items {
+            let path = format!("{path}/{}", values.len());
+            match self.value(item, shape.item(), &path) {
+                None => has_errors = true,
+                // A template that renders as nothing removes its item.
+                Some(value) if value == "" && item.get_ref().as_str() != Some("") => {}
+                Some(value) => {
+                    self.spans.insert(path, item.span());
+                    values.push(value);
                 }
             }
         }
-        tables
+        if values.is_empty() && shape.requires_items() && !has_errors {
+            let message = format!("{} is empty", key_name(path));
+            let code = shape.rule().unwrap_or("lab::missing-key");
+            self.error(code, span, &message, "expected at least one item")
+                .help = shape.doc();
+            return None;
+        }
+        Some(values.into())
     }
 
-    /// Reports a table that is written as one of several, or the other way round.
-    fn brackets(&self, reader: &mut Reader, key: &str, may_be_several: bool) {
-        let path = match key {
-            "check" => "task.check",
-            "changes" => "wrong.changes",
-            "hints" => "task.hints",
-            other => other,
-        };
-        let (one, several) = (format!("`[{path}]`"), format!("`[[{path}]]`"));
-        let (message, label) = match may_be_several {
-            true => (
-                format!("{one} has one pair of brackets"),
-                format!("expected {several}: there may be several"),
-            ),
-            false => (
-                format!("{several} has two pairs of brackets"),
-                format!("expected {one}: there is only one"),
-            ),
-        };
-        let span = self.span_of(key);
-        reader
-            .diagnostics
-            .add("lab::brackets", span, message, label);
-    }
-
-    /// Every key with its value, for tables whose keys the author chooses.
-    pub fn entries(&self) -> Vec<(&'a str, &'a Item, Range<usize>)> {
-        self.table
-            .iter()
-            .map(|(key, item)| (key, item, self.span_of(key)))
-            .collect()
-    }
-
-    /// Reports the keys that nobody asked for.
-    pub fn finish(self, reader: &mut Reader) {
-        for (key, _) in self.table.iter() {
-            if self.asked.contains(&key) {
-                continue;
+    fn table(
+        &mut self,
+        table: &DeTable<'_>,
+        span: Range<usize>,
+        shape: Shape<'_>,
+        path: &str,
+    ) -> Value {
+        let mut values = Map::new();
+        let known = shape.keys();
+        for &key in &known {
+            let (field, field_path) = (shape.field(key), format!("{path}/{key}"));
+            let value = match table.get(key) {
+                Some(item) => {
+                    self.spans.insert(field_path.clone(), item.span());
+                    self.value(item, field, &field_path)
+                }
+                None if shape.requires(key) => {
+                    self.missing(key, span.clone(), field, path);
+                    None
+                }
+                None => continue,
+            };
+            if value.is_none() {
+                self.invalid.insert(field_path);
             }
-            let span = self
-                .table
-                .key(key)
-                .and_then(toml_edit::Key::span)
-                .unwrap_or_else(|| self.span_of(key));
-            let found = reader.diagnostics.add(
-                "lab::unknown-key",
+            let value = value.or_else(|| shape.requires(key).then(|| field.placeholder()));
+            values.extend(value.map(|value| (key.to_owned(), value)));
+        }
+        for key in table.keys() {
+            let word: &str = key.get_ref();
+            if !known.contains(&word) {
+                let name = table_name(path);
+                let message = format!("unknown key `{word}` in {name}");
+                let label = did_you_mean(word, &known, "not a key of this table");
+                self.error("lab::unknown-key", key.span(), &message, &label)
+                    .help = Some(format!("{name} accepts {}", list(&known)));
+            }
+        }
+        values.into()
+    }
+
+    /// Reads a table in which one key, such as the name of a probe, determines the others.
+    fn variant(
+        &mut self,
+        table: &DeTable<'_>,
+        span: Range<usize>,
+        shape: Shape<'_>,
+        path: &str,
+    ) -> Option<Value> {
+        let named: Vec<_> = shape
+            .variants()
+            .filter(|(key, _)| table.contains_key(*key))
+            .collect();
+        let [(key, variant)] = named[..] else {
+            let (name, noun) = (table_name(path), shape.variant_field().unwrap_or("kind"));
+            let named: Vec<&str> = named.iter().map(|(key, _)| *key).collect();
+            let message = match named.is_empty() {
+                true => format!("{name} names no {noun}"),
+                false => format!("{name} names more than one {noun}: {}", list(&named)),
+            };
+            let known: Vec<&str> = shape.variants().map(|(key, _)| key).collect();
+            let label = format!("expected exactly one of {}", list(&known));
+            self.error(
+                shape.rule().unwrap_or("lab::choice"),
                 span,
-                format!("unknown key `{key}` in {}", self.what),
-                match nearest(key, &self.asked) {
-                    Some(meant) => format!("did you mean `{meant}`?"),
-                    None => "not a key of this table".into(),
-                },
+                &message,
+                &label,
             );
-            found.help = Some(format!("{} has the keys {}", self.what, list(&self.asked)));
+            return None;
+        };
+        let mut value = self.table(table, span, variant, path);
+        if let Some(field) = shape.variant_field() {
+            value[field] = json!({ key: value });
         }
+        Some(value)
+    }
+
+    fn missing(&mut self, key: &str, span: Range<usize>, field: Shape<'_>, path: &str) {
+        let name = if field.is_table() {
+            table_name(&format!("{path}/{key}"))
+        } else if field.is_table_list() && field.item().example().is_none() {
+            table_name(&format!("{path}/{key}/0"))
+        } else {
+            format!("`{key}`")
+        };
+        let message = format!("{} has no {name}", table_name(path));
+        let label = format!("expected {name}: {}", field.expected());
+        self.error("lab::missing-key", span, &message, &label).help = field.doc();
+    }
+
+    fn wrong_type(&mut self, item: &Item<'_>, shape: Shape<'_>, path: &str) {
+        let has_header = |item: &Item<'_>| {
+            let text = self.diagnostics.text().get(item.span());
+            item.get_ref().is_table() && text.is_some_and(|text| !text.starts_with('{'))
+        };
+        let name = table_name(path);
+        let (code, message, label) = if shape.is_table_list() && has_header(item) {
+            (
+                "lab::brackets",
+                format!("`{name}` needs double brackets"),
+                format!("expected `[{name}]`: there can be several"),
+            )
+        } else if shape.is_table() && item.get_ref().get(0).is_some_and(has_header) {
+            (
+                "lab::brackets",
+                format!("`[{name}]` needs single brackets"),
+                format!("expected `{name}`: there is only one"),
+            )
+        } else {
+            let found = item.get_ref().type_str();
+            (
+                "lab::wrong-type",
+                format!("{} has the wrong type", key_name(path)),
+                format!("expected {}, found {found}", shape.expected()),
+            )
+        };
+        self.error(code, item.span(), &message, &label);
     }
 }
 
-/// How a list of small tables is written.
-fn example(key: &str) -> &'static str {
-    match key {
-        "hints" => "[{ cost = 20, text = \"…\" }]",
-        "changes" => "[{ text = \"…\", becomes = \"…\" }]",
-        "order" => "[{ create = \"/registry/…\" }]",
-        _ => "[{ key = \"value\" }]",
+/// Converts TOML to JSON. Floats and dates, which no key accepts, become null.
+fn verbatim(item: &Item<'_>) -> Value {
+    match item.get_ref() {
+        DeValue::String(text) => text.as_ref().into(),
+        DeValue::Boolean(flag) => (*flag).into(),
+        DeValue::Integer(number) => i64::from_str_radix(number.as_str(), number.radix())
+            .ok()
+            .into(),
+        DeValue::Array(items) => items.iter().map(verbatim).collect(),
+        DeValue::Table(table) => table
+            .iter()
+            .map(|(key, value)| (key.get_ref().to_string(), verbatim(value)))
+            .collect(),
+        DeValue::Float(_) | DeValue::Datetime(_) => Value::Null,
     }
 }
 
-/// `a`, `b`, `c` in backquotes.
-pub fn list(words: &[&str]) -> String {
-    words
-        .iter()
-        .map(|word| format!("`{word}`"))
-        .collect::<Vec<_>>()
-        .join(", ")
+fn is_index(part: &str) -> bool {
+    part.parse::<usize>().is_ok()
 }
 
-/// The items of a TOML array of strings, or `None` if it is something else.
-pub fn string_array(value: &Value) -> Option<Vec<&str>> {
-    value.as_array()?.iter().map(Value::as_str).collect()
+/// `[[task.check]]` for `/task/0/check/1`.
+fn table_name(path: &str) -> String {
+    let keys: Vec<&str> = path
+        .split('/')
+        .skip(1)
+        .filter(|part| !is_index(part))
+        .collect();
+    match path.rsplit_once('/') {
+        None => "the file".to_owned(),
+        Some((_, last)) if is_index(last) => format!("[[{}]]", keys.join(".")),
+        Some(_) => format!("[{}]", keys.join(".")),
+    }
+}
+
+/// `` `id` in [[task]] `` for `/task/0/id`.
+fn key_name(path: &str) -> String {
+    let (parent, last) = path.rsplit_once('/').unwrap_or_default();
+    match is_index(last) {
+        true => format!("an item of {}", key_name(parent)),
+        false => format!("`{last}` in {}", table_name(parent)),
+    }
 }

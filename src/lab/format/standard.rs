@@ -44,6 +44,11 @@ pub fn read(path: &Path) -> io::Result<String> {
     }
 }
 
+/// Like [`read`], but converts Windows line endings, which bash would treat as part of a word.
+pub(crate) fn read_unix(path: &Path) -> io::Result<String> {
+    Ok(read(path)?.replace("\r\n", "\n"))
+}
+
 /// Whether `path` is a file, and not a folder.
 pub fn is_file(path: &Path) -> bool {
     match path.strip_prefix(SHELF) {

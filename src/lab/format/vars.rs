@@ -3,21 +3,93 @@
 //! A value depends on the seed, the lab and its own name alone, so that adding a
 //! variable leaves the others as they were.
 
+use std::collections::BTreeMap;
+
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::Deserialize;
+use serde_json::{Map, Value};
 use sha2::{Digest, Sha256};
 
-/// What a variable may be.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Domain {
-    /// One of these; never empty.
-    Pick(Vec<String>),
-    /// A whole number from the first to the second, both included.
+use crate::table::Table;
+
+/// The longest DNS label, so that a word can name any object.
+const MAX_WORD_LENGTH: u32 = 63;
+
+/// The possible values of a variable.
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+enum Domain {
+    /// One of these strings.
+    Pick(#[schemars(length(min = 1))] Vec<String>),
+    /// An integer in this inclusive range.
     Number(i64, i64),
-    /// So many random lower-case letters and digits, the first a letter.
-    Word(u32),
+    /// This many random lowercase letters and digits, starting with a letter.
+    Word(#[schemars(range(min = 1, max = MAX_WORD_LENGTH))] u32),
+}
+
+impl Domain {
+    /// `None` if the definition is invalid.
+    fn of(definition: &Value) -> Option<Self> {
+        if let Value::String(fixed) = definition {
+            return Some(Self::Pick(vec![fixed.clone()]));
+        }
+        Self::deserialize(definition)
+            .ok()
+            .filter(|domain| match domain {
+                Self::Pick(words) => !words.is_empty(),
+                Self::Number(from, to) => from <= to,
+                Self::Word(length) => (1..=MAX_WORD_LENGTH).contains(length),
+            })
+    }
+}
+
+/// The schema of `[vars]`.
+pub fn schema(generator: &mut SchemaGenerator) -> Schema {
+    let domain = generator.subschema_for::<Domain>();
+    json_schema!({
+        "type": "object",
+        "additionalProperties": { "anyOf": [{ "type": "string" }, domain] },
+    })
+}
+
+/// Draws every variable in `[vars]`. An invalid one is empty, so that its uses aren't errors too.
+pub fn draw_all(seed: u64, lab: &str, definitions: &Value) -> BTreeMap<String, String> {
+    let mut vars = BTreeMap::new();
+    for (name, definition) in definitions.as_object().into_iter().flatten() {
+        let value = Domain::of(definition).map(|domain| draw(seed, lab, name, &domain));
+        vars.insert(name.clone(), value.unwrap_or_default());
+    }
+    vars
+}
+
+/// Reports invalid definitions, and names in `given` that the lab doesn't define.
+pub fn validate(
+    root: &Table<'_>,
+    definitions: &Map<String, Value>,
+    given: &BTreeMap<String, String>,
+) {
+    const EXPECTED: &str =
+        "expected a string, { pick = [\"…\", …] }, { number = [from, to] } or { word = length }";
+    for (name, definition) in definitions {
+        if Domain::of(definition).is_none() {
+            let message = format!("invalid definition of the variable `{name}`");
+            root.child("vars")
+                .error(name, "lab::variable", &message, EXPECTED);
+        }
+    }
+    let known: Vec<&str> = definitions.keys().map(String::as_str).collect();
+    for name in given.keys().filter(|name| !definitions.contains_key(*name)) {
+        let message = format!("the lab has no variable `{name}` to set");
+        let label = match known.is_empty() {
+            true => "it has no variables".to_owned(),
+            false => format!("it has {}", known.join(", ")),
+        };
+        root.error("vars", "lab::variable", &message, &label);
+    }
 }
 
 /// The value of the variable `name` of the lab `lab` under `seed`.
-pub fn draw(seed: u64, lab: &str, name: &str, domain: &Domain) -> String {
+fn draw(seed: u64, lab: &str, name: &str, domain: &Domain) -> String {
     match domain {
         Domain::Pick(words) => {
             let at = number(seed, lab, name, 0) % words.len() as u64;

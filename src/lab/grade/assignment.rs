@@ -1,19 +1,11 @@
 //! What the process that looks is told, and what it answers.
 
-use std::{
-    collections::BTreeMap,
-    ffi::OsString,
-    io::{self, Read, Write},
-    net::Ipv4Addr,
-    path::PathBuf,
-    process::ExitCode,
-};
+use std::{collections::BTreeMap, net::Ipv4Addr, path::PathBuf};
 
 use lab_format::model::Check;
-use sandbox::Fabric;
 use serde::{Deserialize, Serialize};
 
-use crate::{exam, run::Ran, verdict::Outcome};
+use crate::{run::Ran, verdict::Outcome};
 
 /// PEM texts by name: `etcd-ca.crt`, `api-client.key`…
 pub type Certificates = BTreeMap<String, String>;
@@ -70,50 +62,4 @@ pub enum Answer {
     Trouble(String),
     /// Not the end yet: the check of this number is being looked at.
     Looking(usize),
-}
-
-/// Says which check is being looked at, on a line of its own. Who no longer listens needs
-/// no answer, so trouble with it is none.
-pub(crate) fn tell_looking(check: usize) {
-    if let Ok(mut line) = serde_json::to_vec(&Answer::Looking(check)) {
-        line.push(b'\n');
-        let mut out = io::stdout().lock();
-        let _ = out.write_all(&line).and_then(|()| out.flush());
-    }
-}
-
-/// The internal applet that looks: an [`Assignment`] comes on standard input, [`Answer`]s go
-/// to standard output, a line each, all as JSON.
-pub fn inside(_: Vec<OsString>) -> ExitCode {
-    let answer = match read_assignment() {
-        Ok(assignment) => look(&assignment),
-        Err(error) => Answer::Trouble(format!("the grader got no assignment: {error}")),
-    };
-    match serde_json::to_writer(io::stdout().lock(), &answer) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(_) => ExitCode::FAILURE,
-    }
-}
-
-fn read_assignment() -> Result<Assignment, String> {
-    let mut text = String::new();
-    io::stdin()
-        .read_to_string(&mut text)
-        .map_err(|error| error.to_string())?;
-    serde_json::from_str(&text).map_err(|error| error.to_string())
-}
-
-fn look(assignment: &Assignment) -> Answer {
-    let fabric = match Fabric::attach(&assignment.fabric_dir) {
-        Ok(Some(fabric)) => fabric,
-        Ok(None) => return Answer::Trouble("the lab is not running".into()),
-        Err(error) => return Answer::Trouble(error.to_string()),
-    };
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build();
-    match runtime {
-        Ok(runtime) => runtime.block_on(exam::look(assignment, &fabric)),
-        Err(error) => Answer::Trouble(error.to_string()),
-    }
 }

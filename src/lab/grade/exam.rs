@@ -8,18 +8,11 @@ use std::{
     process::{Command, Stdio},
 };
 
-use lab_format::{
-    Lab,
-    model::{Check, Probe},
-    session::Session,
-};
+use lab_format::{Lab, model::Check, session::Session};
 use sandbox::Fabric;
 
 use crate::{
-    assignment::{Answer, Assignment, Certificates, Facts, tell_looking},
-    live::{Api, Etcd, Found, Identity},
-    node::Node,
-    patience::Patience,
+    assignment::{Answer, Assignment, Certificates, Facts},
     probes, run,
     verdict::{CheckReport, Outcome, Report, TaskReport},
 };
@@ -167,7 +160,8 @@ fn send(
             .iter()
             .map(|check| {
                 looking(&check.name);
-                run::for_check(fabric, check)
+                let (exec, seconds) = probes::command_for(check)?;
+                Some(run::on_node(fabric, &check.node, &exec, seconds))
             })
             .collect(),
         checks,
@@ -209,132 +203,4 @@ fn send(
         let words = words.trim();
         GradeError::Trouble(format!("the grader ended with {status}: {words}"))
     })
-}
-
-/// What the process that was sent does.
-pub(crate) async fn look(assignment: &Assignment, fabric: &Fabric) -> Answer {
-    let control_plane = assignment
-        .control_plane
-        .as_ref()
-        .and_then(|name| assignment.addresses.get(name).copied())
-        .unwrap_or(Ipv4Addr::LOCALHOST);
-    let clients = Etcd::new(&assignment.certificates)
-        .and_then(|etcd| Ok((etcd, Api::new(&assignment.certificates, control_plane)?)));
-    let (etcd, api) = match clients {
-        Ok(clients) => clients,
-        Err(reason) => return Answer::Trouble(reason),
-    };
-    let Some(facts) = &assignment.facts else {
-        return match facts_now(assignment, fabric, &etcd, &api).await {
-            Ok(facts) => Answer::Facts(facts),
-            Err(reason) => Answer::Trouble(reason),
-        };
-    };
-    let mut outcomes = Vec::new();
-    let patience = Patience::default();
-    for (at, check) in assignment.checks.iter().enumerate() {
-        tell_looking(at);
-        let scene = probes::Scene {
-            node: Node {
-                fabric,
-                name: &check.node,
-            },
-            addresses: &assignment.addresses,
-            address: assignment
-                .addresses
-                .get(&check.node)
-                .copied()
-                .unwrap_or(control_plane),
-            facts,
-            etcd: &etcd,
-            api: &api,
-            patience: &patience,
-            certificates: &assignment.certificates,
-            ran: assignment.ran.get(at).and_then(Option::as_ref),
-        };
-        outcomes.push(match look_at(&scene, &check.probe).await {
-            Ok(outcome) | Err(outcome) => outcome,
-        });
-    }
-    Answer::Outcomes(outcomes)
-}
-
-async fn look_at(scene: &probes::Scene<'_>, probe: &Probe) -> probes::Result {
-    match probe {
-        Probe::Snapshot(probe) => probes::snapshot::look(scene, probe),
-        Probe::DataDir(probe) => probes::data_dir::look(scene, probe).await,
-        Probe::History(probe) => probes::history::look(scene, probe),
-        Probe::Manifest(probe) => probes::manifest::look(scene, probe),
-        Probe::Members(probe) => probes::members::look(scene, probe).await,
-        Probe::Handover(probe) => probes::handover::look(scene, probe).await,
-        Probe::Object(probe) => probes::object::look(scene, probe).await,
-        Probe::File(probe) => probes::file::look(scene, probe),
-        Probe::Key(probe) => probes::key::look(scene, probe).await,
-        Probe::Certificate(probe) => probes::certificate::look(scene, probe),
-        Probe::Health(probe) => probes::health::look(scene, probe).await,
-        Probe::Process(probe) => probes::process::look(scene, probe),
-        Probe::Unit(probe) => probes::unit::look(scene, probe),
-        Probe::Command(probe) => probes::command::look(scene, probe),
-        Probe::Access(probe) => probes::access::look(scene, probe).await,
-        Probe::RestoreOrder(probe) => probes::restore_order::look(scene, probe),
-        Probe::ColdDatabase(probe) => probes::cold_database::look(scene, probe),
-        Probe::Answer(probe) => probes::answer::look(scene, probe).await,
-    }
-}
-
-/// What the members that the lab starts with know; its setup may have taken some down. One may
-/// be behind the others by a moment: who is furthest on of the first one's cluster is believed.
-/// `None` if none runs by design.
-async fn furthest_on(assignment: &Assignment, etcd: &Etcd) -> Result<Option<Identity>, String> {
-    let (mut furthest, mut trouble) = (None::<Identity>, None);
-    for name in &assignment.members {
-        let address = assignment.addresses.get(name);
-        let address = *address.unwrap_or(&Ipv4Addr::LOCALHOST);
-        match (etcd.identity(address).await, &furthest) {
-            (Ok(one), Some(known)) if !one.is_further_than(known) => {}
-            (Ok(one), _) => furthest = Some(one),
-            (Err(reason), _) => trouble = Some(reason),
-        }
-    }
-    match (furthest, trouble) {
-        (None, Some(reason)) => Err(reason),
-        (furthest, _) => Ok(furthest),
-    }
-}
-
-async fn facts_now(
-    assignment: &Assignment,
-    fabric: &Fabric,
-    etcd: &Etcd,
-    api: &Api,
-) -> Result<Facts, String> {
-    let mut facts = Facts::default();
-    let known = Patience::default()
-        .until(probes::SETTLE, async || furthest_on(assignment, etcd).await)
-        .await?;
-    if let Some(identity) = known {
-        facts.etcd_cluster_id = identity.cluster_id;
-        facts.revision = identity.revision;
-        facts.raft_term = identity.raft_term;
-        facts.leader = identity
-            .members
-            .iter()
-            .find(|member| member.id == identity.leader)
-            .map(|member| member.name.clone())
-            .unwrap_or_default();
-        for member in identity.members {
-            facts.etcd_member_ids.insert(member.name, member.id);
-        }
-    }
-    if assignment.control_plane.is_some() {
-        facts.kube_system_uid = match api.get("/api/v1/namespaces/kube-system").await? {
-            Found::Object(object) => probes::uid(&object),
-            Found::Missing => return Err("the namespace kube-system does not exist".into()),
-        };
-    }
-    for name in assignment.addresses.keys() {
-        let node = Node { fabric, name };
-        facts.manifests.extend(probes::manifest::all(&node));
-    }
-    Ok(facts)
 }

@@ -9,6 +9,10 @@
 
 pub mod assignment;
 pub mod exam;
+mod format;
+#[cfg(test)]
+mod format_tests;
+mod inside;
 mod keyspace;
 mod live;
 mod logs;
@@ -17,11 +21,15 @@ mod node;
 mod overlay;
 pub mod paper;
 mod patience;
+mod probe;
 mod probes;
 mod run;
 pub mod verdict;
 
-pub use assignment::{Assignment, Facts, inside};
+pub use assignment::{Assignment, Facts};
 pub use exam::{GradeError, grade, lost, record_facts};
+pub use format::{FORMAT, load, load_pack, load_with};
+pub use inside::inside;
 pub use paper::Paper;
+pub use probes::command::script_of;
 pub use verdict::{Outcome, Report, TaskReport};

@@ -7,7 +7,6 @@ use std::{
     time::{Duration, Instant},
 };
 
-use lab_format::model::{Check, Probe};
 use sandbox::{Exec, Fabric};
 use serde::{Deserialize, Serialize};
 
@@ -32,28 +31,8 @@ pub enum Ran {
 /// The exit status with which the sandbox tells of its own trouble.
 const SANDBOX_TROUBLE: i32 = 125;
 
-/// Runs what `check` needs; `None` if it needs nothing.
-pub fn for_check(fabric: &Fabric, check: &Check) -> Option<Ran> {
-    let (exec, seconds) = match &check.probe {
-        Probe::Command(probe) => (Exec::bash(&probe.script), probe.seconds),
-        // By the first process's own program: a learner's `systemctl` is not asked.
-        Probe::Unit(probe) => {
-            let ask = format!(
-                "exec 2>&1; /proc/1/exe systemctl show {} --property=LoadState,ActiveState,UnitFileState",
-                shell_word(&probe.name)
-            );
-            (Exec::new(["/bin/sh", "-c", &ask]), 10)
-        }
-        _ => return None,
-    };
-    Some(run(fabric, &check.node, &exec, seconds))
-}
-
-fn shell_word(text: &str) -> String {
-    format!("'{}'", text.replace('\'', r"'\''"))
-}
-
-fn run(fabric: &Fabric, node: &str, exec: &Exec, seconds: u32) -> Ran {
+/// Runs `exec` on a node, and kills it after `seconds`.
+pub fn on_node(fabric: &Fabric, node: &str, exec: &Exec, seconds: u32) -> Ran {
     let child = fabric
         .command(node, exec)
         .map_err(|error| error.to_string())

@@ -384,7 +384,7 @@ mod tests {
 
     fn load(name: &str) -> Lab {
         let labs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../labs");
-        lab_format::load(&labs.join(name), 1).expect("a lab without mistakes")
+        grade::load(&labs.join(name), 1).expect("a lab without mistakes")
     }
 
     /// A report in which the first `solved` tasks pass and every other check fails.
@@ -417,7 +417,7 @@ mod tests {
     fn the_result_of_every_lab_is_in_view() {
         let shelf = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../labs");
         for dir in crate::find::labs_in(&shelf) {
-            let lab = lab_format::load(&dir, 1).expect("a lab");
+            let lab = grade::load(&dir, 1).expect("a lab");
             for solved in 0..=lab.tasks.len() {
                 let report = grade(&lab, solved);
                 let first = Duration::from_secs(240);

@@ -30,7 +30,7 @@ pub fn mistake(mistake: &Diagnostic, paint: Paint) -> String {
         .annotation(AnnotationKind::Primary.span(place).label(&mistake.label));
     let title = Level::ERROR
         .primary_title(&mistake.message)
-        .id(mistake.code);
+        .id(&mistake.code);
     let mut group = title.element(shown);
     if let Some(help) = &mistake.help {
         group = group.element(Level::HELP.message(help));

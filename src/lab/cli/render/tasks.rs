@@ -271,8 +271,7 @@ mod tests {
         let shelf = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../labs");
         let dirs = crate::find::labs_in(&shelf).into_iter();
         // Several seeds, to get both long and short values.
-        let load =
-            |dir: PathBuf| [1, 2, 3].map(|seed| lab_format::load(&dir, seed).expect("a lab"));
+        let load = |dir: PathBuf| [1, 2, 3].map(|seed| grade::load(&dir, seed).expect("a lab"));
         dirs.flat_map(load).collect()
     }
 

@@ -46,7 +46,7 @@ fn measure(
 ) -> Result<(), Error> {
     let session = Session::at(home, "bench");
     let begun = Instant::now();
-    let lab = lab_format::load(dir, 1)?;
+    let lab = grade::load(dir, 1)?;
     let stage = Stage::prepare(lab, session.clone(), Engine::default())?;
     whole.push(begun.elapsed());
     ready.push(stage.ready_after);

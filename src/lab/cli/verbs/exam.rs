@@ -70,7 +70,7 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
         let message = format!("unexpected argument `{word}`: `exam` takes one exam");
         return Err(Error::Usage(message));
     }
-    let pack = lab_format::load_pack(&find::pack(&args.pack)?)?;
+    let pack = grade::load_pack(&find::pack(&args.pack)?)?;
     let room = sitting::room(&stage::home()?, &pack.id);
     let interactive = io::stdin().is_terminal();
     if room.is_running() {
@@ -184,7 +184,7 @@ fn given(args: &Exam, pack: &Pack) -> Result<lab_format::pack::Given, Error> {
 fn needs(pack: &Pack) -> Result<Vec<Needs>, Error> {
     let (mut needs, mut without_users) = (Vec::new(), Vec::new());
     for item in &pack.items {
-        let lab = lab_format::load(&item.dir, 0)?;
+        let lab = grade::load(&item.dir, 0)?;
         match stage::can_run(&lab) {
             Err(Error::NoUsers(_)) => without_users.push(format!("`{}`", lab.id)),
             other => other?,
@@ -310,7 +310,7 @@ impl Hall {
             return Stage::resume(session);
         }
         let given = self.sitting.given.get(lab).cloned().unwrap_or_default();
-        let mut read = lab_format::load_with(&item.dir, self.sitting.seed, &given)?;
+        let mut read = grade::load_with(&item.dir, self.sitting.seed, &given)?;
         read.tasks.retain(|task| item.tasks.contains(&task.id));
         Stage::prepare(read, session, self.sitting.engine.clone())
     }

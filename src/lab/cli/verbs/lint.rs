@@ -87,7 +87,7 @@ pub fn run(args: &Lint) -> Result<u8, Error> {
 }
 
 fn lint_pack(file: &Path, findings: &mut Vec<Finding>) -> Result<(), Error> {
-    match lab_format::load_pack(file) {
+    match grade::load_pack(file) {
         Ok(_) => Ok(()),
         Err(LoadError::Mistakes(mistakes)) => {
             findings.extend(mistakes.iter().map(|found| mistake(found, "")));
@@ -111,7 +111,7 @@ fn mistake(found: &Diagnostic, when: &str) -> Finding {
 fn lint(dir: &Path, findings: &mut Vec<Finding>) -> Result<(), Error> {
     let file = dir.join("lab.toml").display().to_string();
     for seed in 0..SEEDS {
-        match lab_format::load(dir, seed) {
+        match grade::load(dir, seed) {
             Ok(lab) if seed == 0 => {
                 let text = lab_format::standard::read(&dir.join("lab.toml")).map_err(|source| {
                     Error::Io {

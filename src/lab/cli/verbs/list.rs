@@ -144,7 +144,7 @@ impl Row {
 
 /// Whether the lab in `dir` requires users other than root; false if it is invalid.
 fn needs_users(dir: &Path) -> bool {
-    lab_format::load(dir, 0).is_ok_and(|lab| lab.cluster.users)
+    grade::load(dir, 0).is_ok_and(|lab| lab.cluster.users)
 }
 
 /// One row per exam pack.
@@ -153,7 +153,7 @@ fn exams(maps_users: bool) -> Result<Vec<Row>, Error> {
     let mut rows = Vec::new();
     for file in find::all_packs() {
         let name = file.file_stem().unwrap_or_default().to_string_lossy();
-        let loaded = lab_format::load_pack(&file).ok();
+        let loaded = grade::load_pack(&file).ok();
         let room = sitting::room(&home, &name);
         let sitting = Sitting::load(&room).ok().flatten();
         rows.push(Row {
@@ -194,7 +194,7 @@ pub fn rows() -> Result<Vec<Row>, Error> {
             .unwrap_or_default()
             .to_string_lossy()
             .into_owned();
-        let loaded = lab_format::load(&dir, 0).ok();
+        let loaded = grade::load(&dir, 0).ok();
         rows.push(Row {
             kind: LAB,
             title: loaded

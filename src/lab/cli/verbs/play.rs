@@ -31,7 +31,7 @@ pub fn run(args: &Play) -> Result<u8, Error> {
         Some(seed) => seed,
         None => random_seed().map_err(|error| Error::Failed(error.to_string()))?,
     };
-    let lab = lab_format::load(&dir, seed)?;
+    let lab = grade::load(&dir, seed)?;
     let Some(solution) = args
         .solution
         .checked_sub(1)
@@ -41,7 +41,7 @@ pub fn run(args: &Play) -> Result<u8, Error> {
         return Err(Error::Usage(message));
     };
     let (title, steps) = (solution.title.clone(), steps(&solution.text));
-    let lab = lab_format::load_with(&dir, seed, &solution.given)?;
+    let lab = grade::load_with(&dir, seed, &solution.given)?;
     let session = Session::at(&stage::home()?, &format!("play-{}", lab.id));
     // A demonstration is never resumed.
     interrupt::arm(&session, || None)?;

@@ -10,13 +10,13 @@ use crate::{
 
 pub fn run(args: &Schema) -> Result<u8, Error> {
     let schema = match args.what {
-        Described::Lab => lab_format::schema::lab(),
-        Described::Pack => lab_format::schema::pack(),
+        Described::Lab => grade::FORMAT.schema().clone(),
+        Described::Pack => lab_format::pack::schema(),
         Described::Report => schemars::schema_for!(Report).to_value(),
         Described::Exam => schemars::schema_for!(Paper).to_value(),
         Described::Grade => schemars::schema_for!(Vec<Graded>).to_value(),
         Described::Reference => {
-            print!("{}", lab_format::schema::reference());
+            print!("{}", lab_format::reference::page(&grade::FORMAT));
             return Ok(status::DONE);
         }
     };

@@ -29,7 +29,7 @@ pub fn run(args: &Shell) -> Result<u8, Error> {
         Some(node) => node,
         None => {
             let record = session.load()?;
-            let lab = lab_format::load_with(&record.lab_dir, record.seed, &record.given)?;
+            let lab = grade::load_with(&record.lab_dir, record.seed, &record.given)?;
             lab.home_node().to_owned()
         }
     };

@@ -55,7 +55,7 @@ pub fn run(args: Start) -> Result<u8, Error> {
             None => random_seed().map_err(|error| Error::Failed(error.to_string()))?,
         };
         let given = args.given.iter().cloned().collect();
-        let lab = lab_format::load_with(&dir, seed, &given)?;
+        let lab = grade::load_with(&dir, seed, &given)?;
         Stage::prepare(lab, session.clone(), stage::engine(&args.engine))?
     };
     if !interactive {
@@ -75,7 +75,7 @@ pub fn run(args: Start) -> Result<u8, Error> {
             break wishes;
         }
         let record = session.load()?;
-        let lab = lab_format::load_with(&record.lab_dir, record.seed, &record.given)?;
+        let lab = grade::load_with(&record.lab_dir, record.seed, &record.given)?;
         drop(stage);
         stage = Stage::prepare(lab, session.clone(), record.engine)?;
     };

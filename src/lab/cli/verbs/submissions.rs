@@ -64,7 +64,7 @@ pub fn run(args: &Grade) -> Result<u8, Error> {
         None => random_seed().map_err(|error| Error::Failed(error.to_string()))?,
     };
     // Report an invalid lab or a missing submission before running anything.
-    lab_format::load(&dir, seed)?;
+    grade::load(&dir, seed)?;
     let submissions = read(&args.submissions, args.shard)?;
     if let Some(results) = &args.results {
         fs::create_dir_all(results).map_err(io("create", results))?;

@@ -78,13 +78,13 @@ pub fn run(args: &Verify) -> Result<u8, Error> {
         for dir in find::labs(wanted)? {
             for repeat in 1..=args.repeat.max(1) {
                 // Each repeat gets different values, which must not affect the verdicts.
-                let lab = lab_format::load(&dir, seed.wrapping_add(u64::from(repeat - 1)))?;
+                let lab = grade::load(&dir, seed.wrapping_add(u64::from(repeat - 1)))?;
                 for scenario in scenarios(&lab) {
                     work.push_back((lab.clone(), scenario, repeat));
                 }
             }
             if args.incomplete {
-                let lab = lab_format::load(&dir, seed)?;
+                let lab = grade::load(&dir, seed)?;
                 for scenario in incomplete(&lab, &mut optional) {
                     work.push_back((lab.clone(), scenario, 1));
                 }

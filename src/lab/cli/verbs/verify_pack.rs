@@ -22,10 +22,10 @@ pub(super) struct Exam {
 /// # Errors
 /// One of them is unreadable or invalid.
 pub(super) fn exam(file: &Path, seed: u64) -> Result<Exam, Error> {
-    let pack = lab_format::load_pack(file)?;
+    let pack = grade::load_pack(file)?;
     let mut labs = Vec::new();
     for item in &pack.items {
-        labs.push(lab_format::load(&item.dir, seed)?);
+        labs.push(grade::load(&item.dir, seed)?);
     }
     Ok(Exam { pack, labs })
 }

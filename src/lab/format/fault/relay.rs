@@ -1,10 +1,6 @@
 //! Relays that a fault puts before or in the place of something that listens: the texts of
 //! their files. Pure.
 
-use std::net::SocketAddr;
-
-use crate::read::{Fields, Reader};
-
 /// Starts a relay on its address.
 pub(super) const SCRIPT: &str = include_str!("relay.sh");
 
@@ -90,33 +86,6 @@ pub(super) fn behind(text: &str, port: u16) -> Option<(String, String)> {
         moved.extend(words);
     }
     listen.map(|listen| (moved, listen))
-}
-
-/// The key `taken`: an address with a port.
-pub(super) fn address(reader: &mut Reader, fields: &mut Fields<'_>) -> String {
-    let said = fields.required_text(reader, "taken");
-    if !said.is_empty() && said.parse::<SocketAddr>().is_err() {
-        let message = format!("`taken` is `{said}`");
-        let label = "expected an IP address and a port, as 127.0.0.1:2379";
-        let place = fields.span_of("taken");
-        reader
-            .diagnostics
-            .add("lab::address", place, message, label);
-    }
-    said
-}
-
-/// The key `by`: the name of a unit, without its ending.
-pub(super) fn unit_name(reader: &mut Reader, fields: &mut Fields<'_>) -> String {
-    let said = fields.required_text(reader, "by");
-    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
-    if !said.bytes().all(is_plain) {
-        let message = format!("`by` is `{said}`");
-        let label = "expected letters, digits, `-` and `_`: a unit's name without its ending";
-        let place = fields.span_of("by");
-        reader.diagnostics.add("lab::name", place, message, label);
-    }
-    said
 }
 
 #[cfg(test)]

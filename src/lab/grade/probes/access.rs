@@ -1,49 +1,154 @@
 //! Asks the API server what somebody may do.
 
-use lab_format::probes::AccessProbe;
+use kube_api::resources::Registry;
+use lab_format::{
+    Cluster, Table, defaults,
+    diagnostic::{did_you_mean, nearest},
+};
+use schemars::JsonSchema;
+use serde::Deserialize;
 use serde_json::json;
 
-use super::{Result, Scene};
-use crate::verdict::Outcome;
+use crate::{
+    probe::{Probe, Result, Scene},
+    verdict::Outcome,
+};
 
 const PATH: &str = "/apis/authorization.k8s.io/v1/subjectaccessreviews";
 
-pub async fn look(scene: &Scene<'_>, probe: &AccessProbe) -> Result {
-    let what = match probe.object_name.as_str() {
-        "" => format!("{} {}", probe.verb, probe.resource),
-        name => format!("{} {} {name}", probe.verb, probe.resource),
-    };
-    let place = match probe.namespace.as_str() {
-        "" => format!("the API server: {} {what}", probe.user),
-        namespace => format!("the API server: {} {what} in {namespace}", probe.user),
-    };
-    let (resource, group) = probe
-        .resource
-        .split_once('.')
-        .unwrap_or((&probe.resource, ""));
-    let review = json!({
-        "apiVersion": "authorization.k8s.io/v1",
-        "kind": "SubjectAccessReview",
-        "spec": {
-            "user": probe.user,
-            "groups": groups(probe),
-            "resourceAttributes": {
-                "group": group,
-                "resource": resource,
-                "verb": probe.verb,
-                "namespace": probe.namespace,
-                "name": probe.object_name,
-            },
-        },
-    });
-    let answer = scene.api.review(PATH, &review).await;
-    let answer = answer.map_err(|reason| Outcome::could_not_look(&place, reason))?;
-    let allowed = answer["status"]["allowed"] == true;
-    let words = |allowed: bool| if allowed { "allowed" } else { "refused" };
-    if allowed != probe.allowed {
-        return Err(Outcome::failed(place, words(allowed), words(probe.allowed)));
+/// Checks whether the API server authorizes a request.
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct AccessProbe {
+    /// The user who makes the request.
+    #[serde(rename = "access")]
+    user: String,
+    /// The user's groups. Those of a service account are added automatically.
+    #[serde(default)]
+    groups: Vec<String>,
+    /// The verb, such as `get`, `list` or `create`.
+    verb: String,
+    /// The resource in the plural, such as `secrets`.
+    resource: String,
+    /// The namespace. If empty, all namespaces.
+    #[serde(default = "defaults::namespace")]
+    namespace: String,
+    /// The name of one object. If empty, all objects.
+    #[serde(default)]
+    object_name: String,
+    /// If false, the request must be denied.
+    #[serde(default = "defaults::yes")]
+    allowed: bool,
+}
+
+impl Probe for AccessProbe {
+    const KEY: &str = "access";
+
+    fn default_name(&self) -> String {
+        let may = if self.allowed { "may" } else { "may not" };
+        format!("{} {may} {} {}", self.user, self.verb, self.resource)
     }
-    Ok(Outcome::passed(words(allowed)))
+
+    fn validate(&self, table: &Table<'_>, cluster: Cluster) {
+        cluster.require_kubernetes(table, Self::KEY);
+        validate_request(table, &self.verb, &self.resource);
+    }
+
+    async fn check(&self, scene: &Scene<'_>) -> Result {
+        let what = match self.object_name.as_str() {
+            "" => format!("{} {}", self.verb, self.resource),
+            name => format!("{} {} {name}", self.verb, self.resource),
+        };
+        let place = match self.namespace.as_str() {
+            "" => format!("the API server: {} {what}", self.user),
+            namespace => format!("the API server: {} {what} in {namespace}", self.user),
+        };
+        let (resource, group) = self
+            .resource
+            .split_once('.')
+            .unwrap_or((&self.resource, ""));
+        let review = json!({
+            "apiVersion": "authorization.k8s.io/v1",
+            "kind": "SubjectAccessReview",
+            "spec": {
+                "user": self.user,
+                "groups": groups(self),
+                "resourceAttributes": {
+                    "group": group,
+                    "resource": resource,
+                    "verb": self.verb,
+                    "namespace": self.namespace,
+                    "name": self.object_name,
+                },
+            },
+        });
+        let answer = scene.api.review(PATH, &review).await;
+        let answer = answer.map_err(|reason| Outcome::could_not_look(&place, reason))?;
+        let allowed = answer["status"]["allowed"] == true;
+        let words = |allowed: bool| if allowed { "allowed" } else { "refused" };
+        if allowed != self.allowed {
+            return Err(Outcome::failed(place, words(allowed), words(self.allowed)));
+        }
+        Ok(Outcome::passed(words(allowed)))
+    }
+}
+
+/// The verbs that API servers ask RBAC about.
+const VERBS: [&str; 15] = [
+    "get",
+    "list",
+    "watch",
+    "create",
+    "update",
+    "patch",
+    "delete",
+    "deletecollection",
+    "impersonate",
+    "bind",
+    "escalate",
+    "approve",
+    "sign",
+    "use",
+    "*",
+];
+
+/// Reports what RBAC would never be asked for: a verb or a resource that is misspelt.
+fn validate_request(table: &Table<'_>, verb: &str, resource: &str) {
+    // Whoever writes a controller may ask for verbs of his own.
+    if !VERBS.contains(&verb)
+        && let Some(near) = nearest(verb, &VERBS)
+    {
+        table.error(
+            "verb",
+            "lab::access",
+            &format!("`{verb}` is no verb of the API"),
+            &format!("did you mean `{near}`?"),
+        );
+    }
+    let plural = resource.split(['.', '/']).next().unwrap_or_default();
+    let is_known = plural == "*" || Registry::builtin().iter().any(|one| one.plural == plural);
+    if is_known || plural.is_empty() {
+        return;
+    }
+    let label = match Registry::builtin().by_name(plural) {
+        Some(one) => format!("expected the plural, `{}`", one.plural),
+        None => {
+            let known: Vec<&str> = Registry::builtin()
+                .iter()
+                .map(|one| one.plural.as_str())
+                .collect();
+            did_you_mean(
+                plural,
+                &known,
+                "expected one of `kubectl api-resources`, as in pods",
+            )
+        }
+    };
+    table.error(
+        "resource",
+        "lab::access",
+        &format!("`{plural}` is no resource of the API"),
+        &label,
+    );
 }
 
 /// The groups of the probe, and those that a service account is in by its name

@@ -2,53 +2,107 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use lab_format::probes::{Authority, CertificateProbe};
+use lab_format::{Cluster, Table};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use x509_parser::prelude::{FromDer, GeneralName, X509Certificate, X509Error};
 
-use super::{Result, Scene};
-use crate::verdict::Outcome;
+use crate::{
+    probe::{Probe, Result, Scene},
+    verdict::Outcome,
+};
 
-pub fn look(scene: &Scene<'_>, probe: &CertificateProbe) -> Result {
-    let place = scene.node.place(&probe.path);
-    let text = scene
-        .node
-        .text(&probe.path)
-        .map_err(|outcome| match outcome {
-            Ok(found) => Outcome::failed(&place, found, "a certificate"),
-            Err(blind) => blind,
-        })?;
-    let failed = |found: String, expected: &str| Outcome::failed(&place, found, expected);
-    let der = CertificateDer::from_pem_slice(text.as_bytes())
-        .map_err(|error| failed(format!("no certificate: {error}"), "a certificate"))?;
-    let (_, certificate) = X509Certificate::from_der(&der)
-        .map_err(|error| failed(format!("a damaged certificate: {error}"), "a certificate"))?;
-    signed_as_asked(scene, probe, &place, &certificate)?;
-    in_time(probe, &place, &certificate)?;
-    let names = names(&certificate);
-    if let Some(missing) = probe.names.iter().find(|name| !names.contains(name)) {
-        let found = match names.is_empty() {
-            true => "a certificate without alternative names".to_owned(),
-            false => format!("a certificate for {}", names.join(", ")),
-        };
-        return Err(failed(found, &format!("one for {missing} as well")));
+/// Checks that a file is a certificate that is valid now.
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct CertificateProbe {
+    /// The path of the certificate.
+    #[serde(rename = "certificate")]
+    path: String,
+    /// The CA that must have signed it. A different CA with the same name doesn't count.
+    #[serde(default)]
+    signed_by: Authority,
+    /// Host names and IP addresses that it must be valid for.
+    #[serde(default)]
+    names: Vec<String>,
+    /// The common name that its subject must have.
+    #[serde(default)]
+    common_name: String,
+    /// The path of a private key that must match it.
+    #[serde(default)]
+    private_key: String,
+    /// How many more days it must be valid.
+    #[serde(default)]
+    #[schemars(range(max = 36500))]
+    days: u32,
+}
+
+/// A CA that the lab started with.
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+enum Authority {
+    /// The lab's original etcd CA.
+    Etcd,
+    /// The lab's original cluster CA.
+    Kubernetes,
+    /// The signature is not checked.
+    #[default]
+    Any,
+}
+
+impl Probe for CertificateProbe {
+    const KEY: &str = "certificate";
+
+    fn default_name(&self) -> String {
+        format!("{} is a valid certificate", self.path)
     }
-    let subject = certificate.subject();
-    let own = subject
-        .iter_common_name()
-        .find_map(|name| name.as_str().ok());
-    if !probe.common_name.is_empty() && own != Some(probe.common_name.as_str()) {
-        let found = format!("a certificate of {subject}");
-        return Err(failed(found, &format!("one of CN={}", probe.common_name)));
+
+    fn validate(&self, table: &Table<'_>, _: Cluster) {
+        table.require_absolute(Self::KEY, &self.path);
+        table.require_absolute("private_key", &self.private_key);
     }
-    if !probe.private_key.is_empty() {
-        key_fits(scene, probe, &der)?;
+
+    async fn check(&self, scene: &Scene<'_>) -> Result {
+        let place = scene.node.place(&self.path);
+        let text = scene
+            .node
+            .text(&self.path)
+            .map_err(|outcome| match outcome {
+                Ok(found) => Outcome::failed(&place, found, "a certificate"),
+                Err(blind) => blind,
+            })?;
+        let failed = |found: String, expected: &str| Outcome::failed(&place, found, expected);
+        let der = CertificateDer::from_pem_slice(text.as_bytes())
+            .map_err(|error| failed(format!("no certificate: {error}"), "a certificate"))?;
+        let (_, certificate) = X509Certificate::from_der(&der)
+            .map_err(|error| failed(format!("a damaged certificate: {error}"), "a certificate"))?;
+        signed_as_asked(scene, self, &place, &certificate)?;
+        in_time(self, &place, &certificate)?;
+        let names = names(&certificate);
+        if let Some(missing) = self.names.iter().find(|name| !names.contains(name)) {
+            let found = match names.is_empty() {
+                true => "a certificate without alternative names".to_owned(),
+                false => format!("a certificate for {}", names.join(", ")),
+            };
+            return Err(failed(found, &format!("one for {missing} as well")));
+        }
+        let subject = certificate.subject();
+        let own = subject
+            .iter_common_name()
+            .find_map(|name| name.as_str().ok());
+        if !self.common_name.is_empty() && own != Some(self.common_name.as_str()) {
+            let found = format!("a certificate of {subject}");
+            return Err(failed(found, &format!("one of CN={}", self.common_name)));
+        }
+        if !self.private_key.is_empty() {
+            key_fits(scene, self, &der)?;
+        }
+        Ok(Outcome::passed(format!(
+            "a certificate of {}, valid until {}",
+            certificate.subject(),
+            certificate.validity().not_after
+        )))
     }
-    Ok(Outcome::passed(format!(
-        "a certificate of {}, valid until {}",
-        certificate.subject(),
-        certificate.validity().not_after
-    )))
 }
 
 fn signed_as_asked(

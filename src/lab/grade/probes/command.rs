@@ -1,47 +1,91 @@
 //! Judges a command that the grader ran on the node.
 
-use lab_format::probes::CommandProbe;
+use lab_format::defaults;
+use lab_format::model::Check;
+use sandbox::Exec;
+use schemars::JsonSchema;
+use serde::Deserialize;
 
-use super::{Result, Scene};
-use crate::{run::Ran, verdict::Outcome};
+use crate::{
+    probe::{Probe, Result, Scene},
+    run::Ran,
+    verdict::Outcome,
+};
 
-pub fn look(scene: &Scene<'_>, probe: &CommandProbe) -> Result {
-    let first = probe.script.trim().lines().next().unwrap_or_default();
-    let place = format!("`{first}` on {}", scene.node.name);
-    let (status, stdout, stderr) = match scene.ran {
-        Some(Ran::Ended {
-            status,
-            stdout,
-            stderr,
-        }) => (*status, stdout, stderr),
-        Some(Ran::TooLong(seconds)) => {
-            let found = format!("it had not ended after {seconds} s");
-            return Err(Outcome::failed(place, found, "it to end"));
+/// Runs a command on the node as root, and checks its result.
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct CommandProbe {
+    /// A bash script.
+    #[serde(rename = "command")]
+    script: String,
+    /// The required exit status.
+    #[serde(default)]
+    #[schemars(range(min = 0, max = 255))]
+    status: i32,
+    /// Strings that must each appear in a line of its standard output.
+    #[serde(default)]
+    prints: Vec<String>,
+    /// The time limit. After that the script is killed and the check fails.
+    #[serde(default = "defaults::number::<15>")]
+    #[schemars(range(min = 1, max = 60))]
+    seconds: u32,
+}
+
+impl Probe for CommandProbe {
+    const KEY: &str = "command";
+
+    fn default_name(&self) -> String {
+        let first = self.script.trim().lines().next().unwrap_or_default();
+        format!("`{first}` works")
+    }
+
+    fn command(&self) -> Option<(Exec, u32)> {
+        Some((Exec::bash(&self.script), self.seconds))
+    }
+
+    async fn check(&self, scene: &Scene<'_>) -> Result {
+        let first = self.script.trim().lines().next().unwrap_or_default();
+        let place = format!("`{first}` on {}", scene.node.name);
+        let (status, stdout, stderr) = match scene.ran {
+            Some(Ran::Ended {
+                status,
+                stdout,
+                stderr,
+            }) => (*status, stdout, stderr),
+            Some(Ran::TooLong(seconds)) => {
+                let found = format!("it had not ended after {seconds} s");
+                return Err(Outcome::failed(place, found, "it to end"));
+            }
+            Some(Ran::Not(reason)) => return Err(Outcome::could_not_look(place, reason)),
+            None => return Err(Outcome::could_not_look(place, "it was not run")),
+        };
+        if status != self.status {
+            let found = match last_line(stderr).or_else(|| last_line(stdout)) {
+                Some(words) => format!("exit status {status}: {words}"),
+                None => format!("exit status {status}"),
+            };
+            let expected = format!("exit status {}", self.status);
+            return Err(Outcome::failed(place, found, expected));
         }
-        Some(Ran::Not(reason)) => return Err(Outcome::could_not_look(place, reason)),
-        None => return Err(Outcome::could_not_look(place, "it was not run")),
-    };
-    if status != probe.status {
-        let found = match last_line(stderr).or_else(|| last_line(stdout)) {
-            Some(words) => format!("exit status {status}: {words}"),
-            None => format!("exit status {status}"),
-        };
-        let expected = format!("exit status {}", probe.status);
-        return Err(Outcome::failed(place, found, expected));
+        let missing = self
+            .prints
+            .iter()
+            .find(|wanted| !stdout.lines().any(|line| line.contains(wanted.as_str())));
+        if let Some(wanted) = missing {
+            let found = match last_line(stdout) {
+                Some(words) => format!("it printed `{words}`"),
+                None => "it printed nothing".to_owned(),
+            };
+            let expected = format!("a line with `{wanted}`");
+            return Err(Outcome::failed(place, found, expected));
+        }
+        Ok(Outcome::passed("it did what was asked"))
     }
-    let missing = probe
-        .prints
-        .iter()
-        .find(|wanted| !stdout.lines().any(|line| line.contains(wanted.as_str())));
-    if let Some(wanted) = missing {
-        let found = match last_line(stdout) {
-            Some(words) => format!("it printed `{words}`"),
-            None => "it printed nothing".to_owned(),
-        };
-        let expected = format!("a line with `{wanted}`");
-        return Err(Outcome::failed(place, found, expected));
-    }
-    Ok(Outcome::passed("it did what was asked"))
+}
+
+/// The script of a `command` check. `None` for other probes.
+pub fn script_of(check: &Check) -> Option<&str> {
+    check.probe[CommandProbe::KEY][CommandProbe::KEY].as_str()
 }
 
 /// The last line that says something, cut where it gets long.

@@ -3,12 +3,15 @@
 
 use std::{path::Path, thread, time::Duration};
 
-use lab_format::model::DataDirProbe;
+use lab_format::{Cluster, Table, names::require_etcd_keys};
+use schemars::JsonSchema;
+use serde::Deserialize;
 
-use super::{Result, SETTLE, Scene, founders, keys_are_as_asked, manifest};
+use super::{founders, manifest};
 use crate::{
     member::{self, Member},
     node::{Entry, Node},
+    probe::{Probe, Result, SETTLE, Scene, keys_are_as_asked},
     verdict::Outcome,
 };
 
@@ -19,52 +22,122 @@ const ATTEMPTS: u32 = 20;
 const UNCHANGED_ATTEMPTS: u32 = 4;
 const PAUSE: Duration = Duration::from_millis(30);
 
-pub async fn look(scene: &Scene<'_>, probe: &DataDirProbe) -> Result {
-    let interest: Vec<String> = probe.holds.iter().chain(&probe.lacks).cloned().collect();
-    let is_static_pod = match scene.node.entry(manifest::ETCD)? {
-        Entry::Missing => false,
-        Entry::File(..) | Entry::Other(_) => true,
-    };
-    if probe.in_use && is_static_pod {
-        is_mounted(scene, probe)?;
+/// Checks an etcd data directory by reading its files. The member doesn't have to be running.
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct DataDirProbe {
+    /// The path of the directory.
+    #[serde(rename = "data_dir")]
+    path: String,
+    /// The node's running etcd must be using it.
+    #[serde(default)]
+    in_use: bool,
+    /// It must have been created by `snapshot restore`.
+    #[serde(default)]
+    restored: bool,
+    /// The user who must own the directory and its database.
+    #[serde(default)]
+    owner: String,
+    /// The exact members that the cluster must have been bootstrapped with, as in etcd's
+    /// `--initial-cluster`: `name=URL,…`. Requires `token`.
+    #[serde(default)]
+    initial_cluster: String,
+    /// The cluster token that those members must have been bootstrapped with. etcd's default is
+    /// `etcd-cluster`.
+    #[serde(default)]
+    token: String,
+    /// Keys that it must contain.
+    #[serde(default)]
+    holds: Vec<String>,
+    /// Keys that it must not contain.
+    #[serde(default)]
+    lacks: Vec<String>,
+}
+
+impl Probe for DataDirProbe {
+    const KEY: &str = "data_dir";
+
+    fn default_name(&self) -> String {
+        match self.in_use {
+            true => format!("etcd runs on {}", self.path),
+            false => format!("{} is an etcd data directory", self.path),
+        }
     }
-    let Member {
-        cluster_id: cluster,
-        member_id: member,
-        keyspace,
-        members,
-    } = read(&scene.node, &probe.path, &interest)?;
-    let place = scene.node.place(&probe.path);
-    if probe.in_use {
-        is_open(scene, probe).await?;
+
+    fn validate(&self, table: &Table<'_>, _: Cluster) {
+        table.require_absolute(Self::KEY, &self.path);
+        require_etcd_keys(table, "holds", &self.holds);
+        require_etcd_keys(table, "lacks", &self.lacks);
+        // A member's ID is a hash of its URLs and the token, so neither can be checked alone.
+        if self.initial_cluster.is_empty() != self.token.is_empty() {
+            let key = if self.token.is_empty() {
+                "initial_cluster"
+            } else {
+                "token"
+            };
+            let message = format!("`{key}` can't be checked on its own");
+            let label = "expected both `initial_cluster` and `token`";
+            table.error(key, "lab::members", &message, label);
+        }
+        let is_member = |one: &str| {
+            let url = one.split_once('=').filter(|(name, _)| !name.is_empty());
+            url.is_some_and(|(_, url)| url.starts_with("https://") || url.starts_with("http://"))
+        };
+        let mut members = self.initial_cluster.split_terminator(',');
+        if let Some(invalid) = members.find(|one| !is_member(one)) {
+            let message = format!("`{invalid}` is not a member name with a URL");
+            let label = "expected a comma-separated list of `name=https://address:2380`";
+            table.error("initial_cluster", "lab::members", &message, label);
+        }
     }
-    if !probe.owner.is_empty() {
-        belongs_to(scene, probe)?;
+
+    async fn check(&self, scene: &Scene<'_>) -> Result {
+        let interest: Vec<String> = self.holds.iter().chain(&self.lacks).cloned().collect();
+        let is_static_pod = match scene.node.entry(manifest::ETCD)? {
+            Entry::Missing => false,
+            Entry::File(..) | Entry::Other(_) => true,
+        };
+        if self.in_use && is_static_pod {
+            is_mounted(scene, self)?;
+        }
+        let Member {
+            cluster_id: cluster,
+            member_id: member,
+            keyspace,
+            members,
+        } = read(&scene.node, &self.path, &interest)?;
+        let place = scene.node.place(&self.path);
+        if self.in_use {
+            is_open(scene, self).await?;
+        }
+        if !self.owner.is_empty() {
+            belongs_to(scene, self)?;
+        }
+        if !self.initial_cluster.is_empty()
+            && let Err((found, expected)) =
+                founders::are(&members, &self.initial_cluster, &self.token)
+        {
+            return Err(Outcome::failed(place, found, expected));
+        }
+        // A restore gives new ids, unless it was told the old names, URLs and token. Then
+        // the log gives it away: it starts anew while the revisions go on, and no member
+        // writes more revisions than it has log entries otherwise.
+        let new_ids = cluster != scene.facts.etcd_cluster_id
+            || !scene.facts.etcd_member_ids.values().any(|id| *id == member);
+        let new_log = (keyspace.consistent_index as i64) + 1 < keyspace.revision;
+        if self.restored && !new_ids && !new_log {
+            let found = format!("the member {member:x} that the lab started with");
+            return Err(Outcome::failed(
+                place,
+                found,
+                "a member made by `snapshot restore`",
+            ));
+        }
+        keys_are_as_asked(&place, &keyspace, &self.holds, &self.lacks)?;
+        Ok(Outcome::passed(format!(
+            "member {member:x} of cluster {cluster:x}, revision {}",
+            keyspace.revision
+        )))
     }
-    if !probe.initial_cluster.is_empty()
-        && let Err((found, expected)) = founders::are(&members, probe)
-    {
-        return Err(Outcome::failed(place, found, expected));
-    }
-    // A restore gives new ids, unless it was told the old names, URLs and token. Then
-    // the log gives it away: it starts anew while the revisions go on, and no member
-    // writes more revisions than it has log entries otherwise.
-    let new_ids = cluster != scene.facts.etcd_cluster_id
-        || !scene.facts.etcd_member_ids.values().any(|id| *id == member);
-    let new_log = (keyspace.consistent_index as i64) + 1 < keyspace.revision;
-    if probe.restored && !new_ids && !new_log {
-        let found = format!("the member {member:x} that the lab started with");
-        return Err(Outcome::failed(
-            place,
-            found,
-            "a member made by `snapshot restore`",
-        ));
-    }
-    keys_are_as_asked(&place, &keyspace, &probe.holds, &probe.lacks)?;
-    Ok(Outcome::passed(format!(
-        "member {member:x} of cluster {cluster:x}, revision {}",
-        keyspace.revision
-    )))
 }
 
 /// Reads what the member of the directory holds, running or not.

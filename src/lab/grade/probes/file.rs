@@ -2,52 +2,95 @@
 
 use std::os::unix::fs::PermissionsExt;
 
-use lab_format::model::FileProbe;
+use lab_format::{Cluster, Table, defaults};
+use schemars::JsonSchema;
+use serde::Deserialize;
 
-use super::{Result, Scene};
-use crate::{node::Entry, verdict::Outcome};
+use crate::{
+    node::Entry,
+    probe::{Probe, Result, Scene},
+    verdict::Outcome,
+};
 
-pub fn look(scene: &Scene<'_>, probe: &FileProbe) -> Result {
-    let place = scene.node.place(&probe.path);
-    let metadata = match scene.node.entry(&probe.path)? {
-        Entry::Missing if probe.exists => {
-            return Err(Outcome::failed(place, "no such file", "a file"));
-        }
-        Entry::Missing => return Ok(Outcome::passed("no such file")),
-        _ if !probe.exists => return Err(Outcome::failed(place, "it exists", "it to be gone")),
-        Entry::Other(what) => return Err(Outcome::failed(place, what, "a file")),
-        Entry::File(_, metadata) => metadata,
-    };
-    if let Ok(wanted) = u32::from_str_radix(&probe.mode, 8) {
-        let mode = metadata.permissions().mode() & 0o7777;
-        if mode != wanted {
-            let found = format!("the mode {mode:04o}");
-            return Err(Outcome::failed(
-                place,
-                found,
-                format!("the mode {wanted:04o}"),
-            ));
+/// Checks a file.
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct FileProbe {
+    /// The path of the file.
+    #[serde(rename = "file")]
+    path: String,
+    /// If false, the file must not exist.
+    #[serde(default = "defaults::yes")]
+    exists: bool,
+    /// The permissions that it must have, in octal, such as `0600`.
+    #[serde(default)]
+    mode: String,
+    /// Lines that it must contain, ignoring surrounding whitespace. A failed check shows the
+    /// missing line, so use `answer` or `command` for anything that students have to find out.
+    #[serde(default)]
+    lines: Vec<String>,
+}
+
+impl Probe for FileProbe {
+    const KEY: &str = "file";
+
+    fn default_name(&self) -> String {
+        match self.exists {
+            true => format!("{} is correct", self.path),
+            false => format!("{} is gone", self.path),
         }
     }
-    if !probe.lines.is_empty() {
-        let text = scene
-            .node
-            .text(&probe.path)
-            .map_err(|outcome| match outcome {
-                Ok(found) => Outcome::failed(&place, found, "a text file"),
-                Err(blind) => blind,
-            })?;
-        let missing = probe
-            .lines
-            .iter()
-            .find(|wanted| !text.lines().any(|line| line.trim() == wanted.trim()));
-        if let Some(line) = missing {
-            return Err(Outcome::failed(
-                place,
-                format!("no line `{line}`"),
-                "that line",
-            ));
+
+    fn validate(&self, table: &Table<'_>, _: Cluster) {
+        table.require_absolute(Self::KEY, &self.path);
+        if !self.mode.is_empty() && u32::from_str_radix(&self.mode, 8).is_err() {
+            let message = format!("`{}` is not a file mode", self.mode);
+            let label = "expected permissions in octal, such as \"0600\"";
+            table.error("mode", "lab::mode", &message, label);
         }
     }
-    Ok(Outcome::passed("the file is as asked"))
+
+    async fn check(&self, scene: &Scene<'_>) -> Result {
+        let place = scene.node.place(&self.path);
+        let metadata = match scene.node.entry(&self.path)? {
+            Entry::Missing if self.exists => {
+                return Err(Outcome::failed(place, "no such file", "a file"));
+            }
+            Entry::Missing => return Ok(Outcome::passed("no such file")),
+            _ if !self.exists => return Err(Outcome::failed(place, "it exists", "it to be gone")),
+            Entry::Other(what) => return Err(Outcome::failed(place, what, "a file")),
+            Entry::File(_, metadata) => metadata,
+        };
+        if let Ok(wanted) = u32::from_str_radix(&self.mode, 8) {
+            let mode = metadata.permissions().mode() & 0o7777;
+            if mode != wanted {
+                let found = format!("the mode {mode:04o}");
+                return Err(Outcome::failed(
+                    place,
+                    found,
+                    format!("the mode {wanted:04o}"),
+                ));
+            }
+        }
+        if !self.lines.is_empty() {
+            let text = scene
+                .node
+                .text(&self.path)
+                .map_err(|outcome| match outcome {
+                    Ok(found) => Outcome::failed(&place, found, "a text file"),
+                    Err(blind) => blind,
+                })?;
+            let missing = self
+                .lines
+                .iter()
+                .find(|wanted| !text.lines().any(|line| line.trim() == wanted.trim()));
+            if let Some(line) = missing {
+                return Err(Outcome::failed(
+                    place,
+                    format!("no line `{line}`"),
+                    "that line",
+                ));
+            }
+        }
+        Ok(Outcome::passed("the file is as asked"))
+    }
 }

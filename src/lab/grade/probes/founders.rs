@@ -5,16 +5,22 @@
 
 use std::collections::BTreeMap;
 
-use lab_format::model::DataDirProbe;
 use mvcc::{Member, member_id};
 
 /// What was found, and what was expected.
 type Mismatch = (String, String);
 
 /// The members must be those of the probe, founded with its token, and no others.
-pub fn are(members: &BTreeMap<u64, Member>, probe: &DataDirProbe) -> Result<(), Mismatch> {
+pub fn are(
+    members: &BTreeMap<u64, Member>,
+    initial_cluster: &str,
+    token: &str,
+) -> Result<(), Mismatch> {
     let mut wanted: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for (name, url) in probe.founders() {
+    for (name, url) in initial_cluster
+        .split(',')
+        .filter_map(|one| one.split_once('='))
+    {
         wanted.entry(name).or_default().push(url.to_owned());
     }
     for (name, urls) in &mut wanted {
@@ -35,10 +41,10 @@ pub fn are(members: &BTreeMap<u64, Member>, probe: &DataDirProbe) -> Result<(), 
                 format!("{name} at {}", urls.join(", ")),
             ));
         }
-        if member.id != member_id(urls, &probe.token, None) {
+        if member.id != member_id(urls, token, None) {
             return Err((
                 format!("its member {name} ({:x}) is of another token", member.id),
-                format!("members founded with the token {}", probe.token),
+                format!("members founded with the token {token}"),
             ));
         }
     }
@@ -72,18 +78,8 @@ mod tests {
     }
 
     fn verdict(members: &[Member], initial_cluster: &str) -> Result<(), Mismatch> {
-        let probe = DataDirProbe {
-            path: "/var/lib/etcd".into(),
-            in_use: false,
-            restored: false,
-            owner: String::new(),
-            initial_cluster: initial_cluster.into(),
-            token: "t".into(),
-            holds: vec![],
-            lacks: vec![],
-        };
         let members = members.iter().map(|one| (one.id, one.clone())).collect();
-        are(&members, &probe)
+        are(&members, initial_cluster, "t")
     }
 
     #[test]

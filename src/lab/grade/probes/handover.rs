@@ -1,47 +1,68 @@
 //! Tells from the members' own logs how leadership moved: handed over by the leader, or won
 //! in an election because nobody led.
 
-use lab_format::model::HandoverProbe;
+use schemars::JsonSchema;
+use serde::Deserialize;
 
-use super::{Result, Scene};
-use crate::{logs, verdict::Outcome};
+use crate::{
+    logs,
+    probe::{Probe, Result, Scene},
+    verdict::Outcome,
+};
 
-pub async fn look(scene: &Scene<'_>, probe: &HandoverProbe) -> Result {
-    let expected = format!("{} to lead, handed over by the leader before it", probe.to);
-    let address = *scene.addresses.get(&probe.to).unwrap_or(&scene.address);
-    let place = format!("https://{address}:2379");
-    let identity = scene.identity(address).await.map_err(|reason| {
-        Outcome::could_not_look(&place, format!("etcd does not answer: {reason}"))
-    })?;
-    let leader = identity
-        .members
-        .iter()
-        .find(|member| member.id == identity.leader);
-    let Some(leader) = leader else {
-        return Err(Outcome::failed(place, "no leader", expected));
-    };
-    if leader.name != probe.to {
-        let found = format!("{} leads", leader.name);
-        return Err(Outcome::failed(place, found, expected));
+/// Checks that etcd's original leader transferred its leadership, instead of losing it in an
+/// election.
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct HandoverProbe {
+    /// The member that must be the leader now.
+    #[serde(rename = "handover")]
+    to: String,
+}
+
+impl Probe for HandoverProbe {
+    const KEY: &str = "handover";
+
+    fn default_name(&self) -> String {
+        format!("leadership was handed over to {}", self.to)
     }
-    let mut terms = Vec::new();
-    for node in scene.nodes() {
-        for line in logs::etcd_lines(&node, "received MsgTimeoutNow from ")? {
-            terms.extend(line["msg"].as_str().and_then(term_after_handover));
+
+    async fn check(&self, scene: &Scene<'_>) -> Result {
+        let expected = format!("{} to lead, handed over by the leader before it", self.to);
+        let address = *scene.addresses.get(&self.to).unwrap_or(&scene.address);
+        let place = format!("https://{address}:2379");
+        let identity = scene.identity(address).await.map_err(|reason| {
+            Outcome::could_not_look(&place, format!("etcd does not answer: {reason}"))
+        })?;
+        let leader = identity
+            .members
+            .iter()
+            .find(|member| member.id == identity.leader);
+        let Some(leader) = leader else {
+            return Err(Outcome::failed(place, "no leader", expected));
+        };
+        if leader.name != self.to {
+            let found = format!("{} leads", leader.name);
+            return Err(Outcome::failed(place, found, expected));
         }
+        let mut terms = Vec::new();
+        for node in scene.nodes() {
+            for line in logs::etcd_lines(&node, "received MsgTimeoutNow from ")? {
+                terms.extend(line["msg"].as_str().and_then(term_after_handover));
+            }
+        }
+        // The term in which the first leader after the lab's start came to lead. Elections
+        // after that may have reasons of their own, a slow machine for one.
+        let first = scene.facts.raft_term + 1;
+        if terms.contains(&first) {
+            let found = format!("the leadership was handed over in term {first}");
+            return Ok(Outcome::passed(found));
+        }
+        let found = format!(
+            "no handover began term {first}, the first after the lab's start: an election was held \
+             because the leader was gone"
+        );
+        Err(Outcome::failed("the logs of etcd", found, expected))
     }
-    // The term in which the first leader after the lab's start came to lead. Elections
-    // after that may have reasons of their own, a slow machine for one.
-    let first = scene.facts.raft_term + 1;
-    if terms.contains(&first) {
-        let found = format!("the leadership was handed over in term {first}");
-        return Ok(Outcome::passed(found));
-    }
-    let found = format!(
-        "no handover began term {first}, the first after the lab's start: an election was held \
-         because the leader was gone"
-    );
-    Err(Outcome::failed("the logs of etcd", found, expected))
 }
 
 /// The term that follows a message that told the member to take over: raft's "… [term 2]

@@ -1,19 +1,66 @@
 //! Asks a component whether it serves. Here its silence is the finding.
 
-use lab_format::{
-    model::Cluster,
-    probes::{Component, HealthProbe},
+use lab_format::{Cluster, Table};
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use crate::{
+    probe::{Probe, Result, SETTLE, Scene},
+    verdict::Outcome,
 };
 
-use super::{Result, SETTLE, Scene};
-use crate::verdict::Outcome;
+/// Checks that a component on the node is healthy. If it doesn't respond, this probe fails, whereas
+/// most others report that they could not check.
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct HealthProbe {
+    /// The component.
+    #[serde(rename = "health")]
+    component: Component,
+    /// etcd's database must be smaller than this.
+    #[serde(default)]
+    #[schemars(range(min = 1, max = 8192))]
+    size_below_mib: u32,
+    /// etcd must reject clients without a certificate.
+    #[serde(default)]
+    refuses_anonymous: bool,
+}
 
-pub async fn look(scene: &Scene<'_>, probe: &HealthProbe) -> Result {
-    let look = async || match probe.component {
-        Component::Etcd => etcd(scene, probe).await,
-        Component::ApiServer => api(scene).await,
-    };
-    scene.patience.until(SETTLE, look).await
+/// A server whose health can be checked.
+#[derive(Debug, PartialEq, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+enum Component {
+    /// The member responds, has a leader and has no alarm.
+    Etcd,
+    /// The node's API server is ready. If the node has none, the first control plane's is checked.
+    #[serde(rename = "kube-apiserver")]
+    ApiServer,
+}
+
+impl Probe for HealthProbe {
+    const KEY: &str = "health";
+
+    fn default_name(&self) -> String {
+        match self.component {
+            Component::Etcd => "etcd is healthy".into(),
+            Component::ApiServer => "kube-apiserver is healthy".into(),
+        }
+    }
+
+    fn validate(&self, table: &Table<'_>, _: Cluster) {
+        if self.component != Component::Etcd && (self.size_below_mib > 0 || self.refuses_anonymous)
+        {
+            let message = "`size_below_mib` and `refuses_anonymous` apply only to etcd";
+            table.error("", "lab::health", message, "expected `health = \"etcd\"`");
+        }
+    }
+
+    async fn check(&self, scene: &Scene<'_>) -> Result {
+        let look = async || match self.component {
+            Component::Etcd => etcd(scene, self).await,
+            Component::ApiServer => api(scene).await,
+        };
+        scene.patience.until(SETTLE, look).await
+    }
 }
 
 /// The API server of the node; of a node that has none, that of the first control plane.

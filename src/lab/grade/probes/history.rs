@@ -1,33 +1,75 @@
 //! Tells from the revisions in which order things happened.
 
-use lab_format::model::{Event, HistoryProbe};
+use lab_format::{Cluster, Table};
+use schemars::JsonSchema;
+use serde::Deserialize;
 
-use super::{KUBE_SYSTEM, Result, Scene, data_dir, snapshot, stored_uid_is};
+use super::{data_dir, snapshot};
 use crate::{
     keyspace::{Change, Keyspace},
     node::Entry,
+    probe::{KUBE_SYSTEM, Probe, Result, Scene, stored_uid_is},
     verdict::Outcome,
 };
 
-pub fn look(scene: &Scene<'_>, probe: &HistoryProbe) -> Result {
-    let mut interest = vec![KUBE_SYSTEM.to_owned()];
-    for event in &probe.order {
-        if let Event::Create(key) | Event::Delete(key) = event {
-            interest.push(key.clone());
+/// Checks the order of events, using etcd's revisions.
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct HistoryProbe {
+    /// Paths of data directories or snapshots. One of them must show the order.
+    #[serde(rename = "history")]
+    #[schemars(length(min = 1), extend("x-rule" = "lab::path"))]
+    within: Vec<String>,
+    /// Events that must have happened in this order. Others may come in between.
+    order: Vec<Event>,
+}
+
+/// An event in the history of the keyspace.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[schemars(extend("x-rule" = "lab::event", "x-example" = r#"{ create = "/registry/…" }"#))]
+enum Event {
+    /// This key was created.
+    Create(String),
+    /// This key was deleted.
+    Delete(String),
+    /// The snapshot at this path was taken.
+    Snapshot(String),
+}
+
+impl Probe for HistoryProbe {
+    const KEY: &str = "history";
+
+    fn default_name(&self) -> String {
+        "the steps were done in the right order".into()
+    }
+
+    fn validate(&self, table: &Table<'_>, cluster: Cluster) {
+        cluster.require_kubernetes(table, Self::KEY);
+        for path in &self.within {
+            table.require_absolute(Self::KEY, path);
         }
     }
-    let mut last = None;
-    for path in &probe.within {
-        match within(scene, probe, path, &interest) {
-            Ok(outcome) => return Ok(outcome),
-            // Not to have seen one of the places outweighs what the others lack.
-            Err(outcome) => match (&last, &outcome) {
-                (Some(Outcome::CouldNotLook { .. }), _) => {}
-                _ => last = Some(outcome),
-            },
+
+    async fn check(&self, scene: &Scene<'_>) -> Result {
+        let mut interest = vec![KUBE_SYSTEM.to_owned()];
+        for event in &self.order {
+            if let Event::Create(key) | Event::Delete(key) = event {
+                interest.push(key.clone());
+            }
         }
+        let mut last = None;
+        for path in &self.within {
+            match within(scene, self, path, &interest) {
+                Ok(outcome) => return Ok(outcome),
+                // Not to have seen one of the places outweighs what the others lack.
+                Err(outcome) => match (&last, &outcome) {
+                    (Some(Outcome::CouldNotLook { .. }), _) => {}
+                    _ => last = Some(outcome),
+                },
+            }
+        }
+        Err(last.unwrap_or_else(|| Outcome::could_not_look("history", "no place to look is named")))
     }
-    Err(last.unwrap_or_else(|| Outcome::could_not_look("history", "no place to look is named")))
 }
 
 fn within(scene: &Scene<'_>, probe: &HistoryProbe, path: &str, interest: &[String]) -> Result {

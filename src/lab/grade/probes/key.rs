@@ -1,59 +1,102 @@
 //! Reads a key from the running etcd.
 
-use lab_format::probes::KeyProbe;
+use lab_format::defaults;
+use schemars::JsonSchema;
+use serde::Deserialize;
 
-use super::{Result, Scene};
-use crate::verdict::Outcome;
+use crate::{
+    probe::{Probe, Result, Scene},
+    verdict::Outcome,
+};
 
-pub async fn look(scene: &Scene<'_>, probe: &KeyProbe) -> Result {
-    let place = format!("etcd, key {}", probe.key);
-    let blind =
-        |reason: String| Outcome::could_not_look(&place, format!("etcd does not answer: {reason}"));
-    if probe.below {
-        return below(scene, probe).await;
-    }
-    let found = scene.etcd.get(scene.address, &probe.key).await;
-    let pair = match found.map_err(blind)? {
-        None if !probe.exists => return Ok(Outcome::passed("there is no such key")),
-        None => {
-            let elsewhere = namesakes(scene, &probe.key).await.map_err(blind)?;
-            let found = match elsewhere.as_slice() {
-                [] => "there is no such key".to_owned(),
-                others => format!("there is no such key, but there is {}", others.join(", ")),
-            };
-            return Err(Outcome::failed(place, found, "the key"));
+/// Checks a key in the node's running etcd.
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct KeyProbe {
+    /// The key, or with `below`, a prefix.
+    key: String,
+    /// If false, the key must not exist.
+    #[serde(default = "defaults::yes")]
+    exists: bool,
+    /// The exact value that it must have. If empty, any value passes.
+    #[serde(default)]
+    value: String,
+    /// A prefix that the value must have, such as the marker of encryption at rest.
+    #[serde(default)]
+    starts_with: String,
+    /// Checks every key with the prefix `key`. There must be at least one.
+    #[serde(default)]
+    below: bool,
+    /// It must have been created after the lab started.
+    #[serde(default)]
+    since_start: bool,
+    /// The minimum number of times it must have been written.
+    #[serde(default)]
+    #[schemars(range(min = 1, max = 1000))]
+    written: u32,
+}
+
+impl Probe for KeyProbe {
+    const KEY: &str = "key";
+
+    fn default_name(&self) -> String {
+        match (self.exists, self.below) {
+            (false, _) => format!("{} is not in etcd", self.key),
+            (true, true) => format!("the keys under {} are correct", self.key),
+            (true, false) => format!("{} is in etcd", self.key),
         }
-        Some(_) if !probe.exists => {
-            return Err(Outcome::failed(place, "the key is there", "it to be gone"));
+    }
+
+    async fn check(&self, scene: &Scene<'_>) -> Result {
+        let place = format!("etcd, key {}", self.key);
+        let blind = |reason: String| {
+            Outcome::could_not_look(&place, format!("etcd does not answer: {reason}"))
+        };
+        if self.below {
+            return below(scene, self).await;
         }
-        Some(pair) => pair,
-    };
-    if probe.since_start && pair.create_revision <= scene.facts.revision {
-        let found = format!(
-            "a key of revision {}, older than this lab (revision {})",
-            pair.create_revision, scene.facts.revision
-        );
-        return Err(Outcome::failed(
-            place,
-            found,
-            "a key made since the lab started",
-        ));
+        let found = scene.etcd.get(scene.address, &self.key).await;
+        let pair = match found.map_err(blind)? {
+            None if !self.exists => return Ok(Outcome::passed("there is no such key")),
+            None => {
+                let elsewhere = namesakes(scene, &self.key).await.map_err(blind)?;
+                let found = match elsewhere.as_slice() {
+                    [] => "there is no such key".to_owned(),
+                    others => format!("there is no such key, but there is {}", others.join(", ")),
+                };
+                return Err(Outcome::failed(place, found, "the key"));
+            }
+            Some(_) if !self.exists => {
+                return Err(Outcome::failed(place, "the key is there", "it to be gone"));
+            }
+            Some(pair) => pair,
+        };
+        if self.since_start && pair.create_revision <= scene.facts.revision {
+            let found = format!(
+                "a key of revision {}, older than this lab (revision {})",
+                pair.create_revision, scene.facts.revision
+            );
+            return Err(Outcome::failed(
+                place,
+                found,
+                "a key made since the lab started",
+            ));
+        }
+        if !self.value.is_empty() && pair.value[..] != *self.value.as_bytes() {
+            let found = format!("the value {}", shown(&pair.value));
+            let expected = format!("the value `{}`", self.value);
+            return Err(Outcome::failed(place, found, expected));
+        }
+        if pair.version < i64::from(self.written) {
+            let found = format!("version {}", pair.version);
+            let expected = format!("a key that was written {} times", self.written);
+            return Err(Outcome::failed(place, found, expected));
+        }
+        begins_as_asked(&self.starts_with, &self.key, &pair.value)?;
+        Ok(Outcome::passed(format!(
+            "the key is there, version {}, last written at revision {}",
+            pair.version, pair.mod_revision
+        )))
     }
-    if !probe.value.is_empty() && pair.value[..] != *probe.value.as_bytes() {
-        let found = format!("the value {}", shown(&pair.value));
-        let expected = format!("the value `{}`", probe.value);
-        return Err(Outcome::failed(place, found, expected));
-    }
-    if pair.version < i64::from(probe.written) {
-        let found = format!("version {}", pair.version);
-        let expected = format!("a key that was written {} times", probe.written);
-        return Err(Outcome::failed(place, found, expected));
-    }
-    begins_as_asked(&probe.starts_with, &probe.key, &pair.value)?;
-    Ok(Outcome::passed(format!(
-        "the key is there, version {}, last written at revision {}",
-        pair.version, pair.mod_revision
-    )))
 }
 
 async fn below(scene: &Scene<'_>, probe: &KeyProbe) -> Result {

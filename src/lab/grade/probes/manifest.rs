@@ -1,39 +1,86 @@
 //! Reads static Pods' manifests.
 
-use lab_format::model::ManifestProbe;
+use lab_format::{Cluster, Table};
+use schemars::JsonSchema;
+use serde::Deserialize;
 use serde_json::Value;
 
-use super::{Result, Scene, flags};
-use crate::{node::Node, verdict::Outcome};
+use super::flags;
+use crate::{
+    node::Node,
+    probe::{Probe, Result, Scene},
+    verdict::Outcome,
+};
 
 /// Where a stacked member's manifest is.
 pub const ETCD: &str = "/etc/kubernetes/manifests/etcd.yaml";
 
-pub fn look(scene: &Scene<'_>, probe: &ManifestProbe) -> Result {
-    let place = scene.node.place(&probe.path);
-    let pod = read(&scene.node, &probe.path)?;
-    if !probe.volume.is_empty() {
-        let found = host_path(&pod, &probe.volume);
-        if found.as_deref().map(trim) != Some(trim(&probe.host_path)) {
-            let found = match found {
-                Some(path) => format!("the volume {} is the hostPath {path}", probe.volume),
-                None => format!("there is no hostPath volume {}", probe.volume),
-            };
-            let expected = format!("the hostPath {}", probe.host_path);
-            return Err(Outcome::failed(place, found, expected));
+/// Checks a static Pod's manifest.
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct ManifestProbe {
+    /// The path of the manifest.
+    #[serde(rename = "manifest")]
+    path: String,
+    /// The name of a hostPath volume. Requires `host_path`.
+    #[serde(default)]
+    volume: String,
+    /// The path that this volume must have.
+    #[serde(default)]
+    host_path: String,
+    /// Flags that the first container must have, as `--name=value`.
+    #[serde(default)]
+    flags: Vec<String>,
+    /// It must be equivalent to what it was before the lab's faults. Formatting and order don't
+    /// matter.
+    #[serde(default)]
+    unchanged: bool,
+}
+
+impl Probe for ManifestProbe {
+    const KEY: &str = "manifest";
+
+    fn default_name(&self) -> String {
+        match self.volume.as_str() {
+            "" => format!("{} is correct", self.path),
+            volume => format!("{} mounts {volume} from {}", self.path, self.host_path),
         }
     }
-    if probe.unchanged {
-        is_unchanged(scene, &place, &pod)?;
+
+    fn validate(&self, table: &Table<'_>, cluster: Cluster) {
+        cluster.require_kubernetes(table, Self::KEY);
+        table.require_absolute(Self::KEY, &self.path);
+        if self.volume.is_empty() != self.host_path.is_empty() {
+            let message = "`volume` and `host_path` must be used together";
+            table.error("", "lab::manifest", message, "expected both or neither");
+        }
     }
-    let command = command(&pod);
-    if let Some(flag) = probe.flags.iter().find(|flag| !flags::has(&command, flag)) {
-        let name = flag.split('=').next().unwrap_or(flag);
-        let found = flags::value_of(&command, name)
-            .map_or_else(|| format!("no {name}"), |value| format!("{name}={value}"));
-        return Err(Outcome::failed(place, found, flag.clone()));
+
+    async fn check(&self, scene: &Scene<'_>) -> Result {
+        let place = scene.node.place(&self.path);
+        let pod = read(&scene.node, &self.path)?;
+        if !self.volume.is_empty() {
+            let found = host_path(&pod, &self.volume);
+            if found.as_deref().map(trim) != Some(trim(&self.host_path)) {
+                let found = match found {
+                    Some(path) => format!("the volume {} is the hostPath {path}", self.volume),
+                    None => format!("there is no hostPath volume {}", self.volume),
+                };
+                let expected = format!("the hostPath {}", self.host_path);
+                return Err(Outcome::failed(place, found, expected));
+            }
+        }
+        if self.unchanged {
+            is_unchanged(scene, &place, &pod)?;
+        }
+        let command = command(&pod);
+        if let Some(flag) = self.flags.iter().find(|flag| !flags::has(&command, flag)) {
+            let name = flag.split('=').next().unwrap_or(flag);
+            let found = flags::value_of(&command, name)
+                .map_or_else(|| format!("no {name}"), |value| format!("{name}={value}"));
+            return Err(Outcome::failed(place, found, flag.clone()));
+        }
+        Ok(Outcome::passed("the manifest is as asked"))
     }
-    Ok(Outcome::passed("the manifest is as asked"))
 }
 
 /// The manifests of kubeadm that a node has, by place. One that can't be read is none.

@@ -2,13 +2,15 @@
 
 use std::{net::Ipv4Addr, time::Duration};
 
-use lab_format::model::MembersProbe;
+use lab_format::{Cluster, Table, defaults};
+use schemars::JsonSchema;
+use serde::Deserialize;
 use wire::etcdserverpb::Member;
 
-use super::{Result, Scene};
 use crate::{
     live::{Identity, refuses},
     logs,
+    probe::{Probe, Result, Scene},
     verdict::Outcome,
 };
 
@@ -18,9 +20,86 @@ const SETTLE: Duration = Duration::from_secs(5);
 
 const CLIENT_PORT: u16 = 2379;
 
-pub async fn look(scene: &Scene<'_>, probe: &MembersProbe) -> Result {
-    let look = async || look_once(scene, probe).await;
-    scene.patience.until(SETTLE, look).await
+/// Checks the member list of the node's etcd.
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct MembersProbe {
+    /// The required number of voting members.
+    #[serde(rename = "members")]
+    #[schemars(range(min = 1, max = 9))]
+    count: u32,
+    /// All voting members must respond and have a leader.
+    #[serde(default = "defaults::yes")]
+    healthy: bool,
+    /// The required number of learners. By default any number passes.
+    #[schemars(range(max = 9))]
+    learners: Option<u32>,
+    /// The names that the voting members must have, in any order.
+    #[serde(default)]
+    names: Vec<String>,
+    /// The cluster ID must have changed since the lab started, as it does in a restore.
+    #[serde(default)]
+    restored: bool,
+    /// Members whose IDs must have changed since the lab started.
+    #[serde(default)]
+    replaced: Vec<String>,
+    /// Members that must still have their original IDs.
+    #[serde(default)]
+    kept: Vec<String>,
+    /// Members that must have joined as learners.
+    #[serde(default)]
+    learned: Vec<String>,
+    /// The member that must be the leader.
+    #[serde(default)]
+    leader: String,
+    /// The cluster token that every voting member must have been bootstrapped with. Members added
+    /// later have no token.
+    #[serde(default)]
+    token: String,
+    /// All voting members must have the same keyspace hash.
+    #[serde(default)]
+    same_data: bool,
+}
+
+impl Probe for MembersProbe {
+    const KEY: &str = "members";
+
+    fn default_name(&self) -> String {
+        let count = self.count;
+        let noun = if count == 1 { "member" } else { "members" };
+        match (self.restored, self.healthy) {
+            (true, _) => format!("etcd is a new, restored cluster of {count} {noun}"),
+            (_, true) => format!("etcd has {count} healthy {noun}"),
+            _ => format!("etcd has {count} {noun}"),
+        }
+    }
+
+    fn validate(&self, table: &Table<'_>, cluster: Cluster) {
+        // The original members are named after their nodes.
+        for (key, names) in [
+            ("replaced", &self.replaced),
+            ("kept", &self.kept),
+            ("learned", &self.learned),
+        ] {
+            for name in names {
+                cluster.require_node(table, key, name);
+            }
+        }
+        let names = self.names.len();
+        if names != 0 && names != self.count as usize && table.is_valid(Self::KEY) {
+            let message = format!("`members` is {}, but `names` lists {names}", self.count);
+            table.error(
+                "names",
+                "lab::members",
+                &message,
+                "expected one name per member",
+            );
+        }
+    }
+
+    async fn check(&self, scene: &Scene<'_>) -> Result {
+        let look = async || look_once(scene, self).await;
+        scene.patience.until(SETTLE, look).await
+    }
 }
 
 async fn look_once(scene: &Scene<'_>, probe: &MembersProbe) -> Result {

@@ -1,5 +1,4 @@
-//! One file a probe. Each parses what it looks at and says what it found, what was
-//! expected and where.
+//! The probes, one per file, each with its keys, their validation and the check itself.
 
 pub mod access;
 pub mod answer;
@@ -22,109 +21,96 @@ pub mod restore_order;
 pub mod snapshot;
 pub mod unit;
 
-use std::{collections::BTreeMap, net::Ipv4Addr, time::Duration};
+use std::pin::Pin;
 
+use lab_format::{ProbeSyntax, model::Check, schema};
+use sandbox::Exec;
 use serde_json::Value;
 
 use crate::{
-    assignment::{Certificates, Facts},
-    keyspace::Keyspace,
-    live::{Api, Etcd, Identity},
-    node::Node,
-    patience::Patience,
-    run::Ran,
+    probe::{Probe, Result, Scene},
     verdict::Outcome,
 };
 
-/// The key that every cluster has and whose UID nobody chose.
-pub const KUBE_SYSTEM: &str = "/registry/namespaces/kube-system";
+/// Every probe, in the order of the reference page.
+const PROBES: &[Kind] = &[
+    Kind::of::<snapshot::SnapshotProbe>(),
+    Kind::of::<data_dir::DataDirProbe>(),
+    Kind::of::<history::HistoryProbe>(),
+    Kind::of::<manifest::ManifestProbe>(),
+    Kind::of::<members::MembersProbe>(),
+    Kind::of::<handover::HandoverProbe>(),
+    Kind::of::<object::ObjectProbe>(),
+    Kind::of::<file::FileProbe>(),
+    Kind::of::<key::KeyProbe>(),
+    Kind::of::<certificate::CertificateProbe>(),
+    Kind::of::<health::HealthProbe>(),
+    Kind::of::<process::ProcessProbe>(),
+    Kind::of::<unit::UnitProbe>(),
+    Kind::of::<command::CommandProbe>(),
+    Kind::of::<access::AccessProbe>(),
+    Kind::of::<restore_order::RestoreOrderProbe>(),
+    Kind::of::<cold_database::ColdDatabaseProbe>(),
+    Kind::of::<answer::AnswerProbe>(),
+];
 
-/// How long a component may take to come up again, or a Pod to become ready, before that
-/// counts.
-pub const SETTLE: Duration = Duration::from_secs(3);
+type Checking<'a> = Pin<Box<dyn Future<Output = Result> + 'a>>;
 
-/// An outcome either way: `?` ends a probe with what it has found out so far.
-pub type Result<T = Outcome> = std::result::Result<T, Outcome>;
-
-/// Everything a probe may look at.
-pub struct Scene<'a> {
-    pub node: Node<'a>,
-    /// Every node's.
-    pub addresses: &'a BTreeMap<String, Ipv4Addr>,
-    pub address: Ipv4Addr,
-    pub facts: &'a Facts,
-    pub etcd: &'a Etcd,
-    pub api: &'a Api,
-    /// How long all checks together wait for what may be coming up.
-    pub patience: &'a Patience,
-    /// The authorities that the lab started with.
-    pub certificates: &'a Certificates,
-    /// How the command of this check ended, if it has one.
-    pub ran: Option<&'a Ran>,
+/// A [`Probe`] with its type erased. Each function deserializes it from the keys of a check.
+struct Kind {
+    syntax: ProbeSyntax,
+    command: fn(&Value) -> Option<(Exec, u32)>,
+    check: for<'a> fn(&'a Value, &'a Scene<'a>) -> Checking<'a>,
 }
 
-impl Scene<'_> {
-    /// Who answers at `address`, which is asked again for some seconds if nobody does.
-    ///
-    /// # Errors
-    /// Nobody answers, in words.
-    pub async fn identity(&self, address: Ipv4Addr) -> std::result::Result<Identity, String> {
-        let ask = async || self.etcd.identity(address).await;
-        self.patience.until(SETTLE, ask).await
-    }
-
-    /// Every node of the lab.
-    pub fn nodes(&self) -> impl Iterator<Item = Node<'_>> {
-        self.addresses.keys().map(|name| Node {
-            fabric: self.node.fabric,
-            name,
-        })
-    }
-}
-
-/// The UID of an object; empty if it has none.
-pub fn uid(object: &Value) -> String {
-    object
-        .pointer("/metadata/uid")
-        .and_then(Value::as_str)
-        .unwrap_or_default()
-        .to_owned()
-}
-
-/// Whether a stored object carries `uid`. An API server may store JSON or, with
-/// Google's binary in its place, protobuf, where the UID stands as plain text.
-pub fn stored_uid_is(stored: &[u8], wanted: &str) -> bool {
-    match serde_json::from_slice::<Value>(stored) {
-        Ok(object) => uid(&object) == wanted,
-        Err(_) => {
-            !wanted.is_empty()
-                && stored
-                    .windows(wanted.len())
-                    .any(|window| window == wanted.as_bytes())
+impl Kind {
+    const fn of<P: Probe + 'static>() -> Self {
+        Self {
+            syntax: ProbeSyntax {
+                key: P::KEY,
+                schema: schema::of::<P>,
+                validate: |keys, table, cluster| {
+                    let probe = P::deserialize(keys)?;
+                    probe.validate(table, cluster);
+                    Ok(probe.default_name())
+                },
+            },
+            command: |keys| P::deserialize(keys).ok()?.command(),
+            check: |keys, scene| {
+                Box::pin(async move {
+                    match P::deserialize(keys) {
+                        Ok(probe) => probe.check(scene).await,
+                        Err(error) => Err(Outcome::could_not_look(P::KEY, error.to_string())),
+                    }
+                })
+            },
         }
     }
 }
 
-/// Says which of the keys that must live do not, and the other way round.
-pub fn keys_are_as_asked(
-    place: &str,
-    keyspace: &Keyspace,
-    holds: &[String],
-    lacks: &[String],
-) -> Result<()> {
-    let missing = holds.iter().filter(|key| keyspace.value(key).is_none());
-    let unwanted = lacks.iter().filter(|key| keyspace.value(key).is_some());
-    let wrong: Vec<String> = missing
-        .map(|key| format!("{key} is not in it"))
-        .chain(unwanted.map(|key| format!("{key} is in it")))
-        .collect();
-    if wrong.is_empty() {
-        return Ok(());
+fn find(check: &Check) -> Option<(&'static Kind, &Value)> {
+    PROBES
+        .iter()
+        .find_map(|kind| Some((kind, check.probe.get(kind.syntax.key)?)))
+}
+
+/// The probes' part of the lab format.
+pub fn syntax() -> Vec<ProbeSyntax> {
+    PROBES.iter().map(|kind| kind.syntax).collect()
+}
+
+/// The command to run on the node before `check`, if any, and its time limit in seconds.
+pub fn command_for(check: &Check) -> Option<(Exec, u32)> {
+    let (kind, keys) = find(check)?;
+    (kind.command)(keys)
+}
+
+/// Runs the probe of `check`.
+pub async fn run(check: &Check, scene: &Scene<'_>) -> Outcome {
+    let Some((kind, keys)) = find(check) else {
+        return Outcome::could_not_look(&check.name, "unknown probe");
+    };
+    match (kind.check)(keys, scene).await {
+        Ok(outcome) | Err(outcome) => outcome,
     }
-    let found = format!("{} (revision {})", wrong.join(", "), keyspace.revision);
-    let mut expected = format!("a keyspace that holds {}", holds.join(", "));
-    if !lacks.is_empty() {
-        expected += &format!(" and not {}", lacks.join(", "));
-    }
-    Err(Outcome::failed(place, found, expected))
 }

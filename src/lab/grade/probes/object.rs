@@ -1,69 +1,195 @@
 //! Gets an object from the API.
 
 use kube_api::jsonpath::{JsonPath, JsonPathError, relaxed};
-use lab_format::model::ObjectProbe;
+use kube_api::resources::Registry;
+use lab_format::{Cluster, Table, defaults, names::require_object};
+use schemars::JsonSchema;
+use serde::Deserialize;
 use serde_json::Value;
 
-use super::{Result, SETTLE, Scene, snapshot, stored_uid_is, uid};
-use crate::{live::Found, node::Node, verdict::Outcome};
+use super::snapshot;
+use crate::{
+    live::Found,
+    node::Node,
+    probe::{Probe, Result, SETTLE, Scene, stored_uid_is, uid},
+    verdict::Outcome,
+};
 
-pub async fn look(scene: &Scene<'_>, probe: &ObjectProbe) -> Result {
-    let place = match probe.namespace.as_str() {
-        "" => probe.reference.clone(),
-        namespace => format!("{} in namespace {namespace}", probe.reference),
-    };
-    let (kind, name) = probe
-        .reference
-        .split_once('/')
-        .unwrap_or((&probe.reference, ""));
-    let Some(resource) = kube_api::resources::Registry::builtin().by_name(kind) else {
-        return Err(Outcome::could_not_look(
-            place,
-            format!("the lab names no known kind: {kind}"),
-        ));
-    };
-    let path = resource.path(&probe.namespace, name);
-    // Pods become ready, and start anew after a restore; nothing else is waited for.
-    let get = async || match scene.api.get(&path).await {
-        Ok(Found::Object(object)) if probe.exists && !is_ready(probe, &object) => {
-            let found = format!("{} ready", ready(&object));
-            let expected = format!("{} ready", probe.ready);
-            Err(Outcome::failed(&place, found, expected))
+/// Checks a Kubernetes object through the API.
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct ObjectProbe {
+    /// The object, such as `deploy/web`.
+    #[serde(rename = "object")]
+    reference: String,
+    /// The object's namespace.
+    #[serde(default = "defaults::namespace")]
+    namespace: String,
+    /// If false, the object must not exist.
+    #[serde(default = "defaults::yes")]
+    exists: bool,
+    /// The ready and desired counts that `kubectl get` must show, such as `2/2`.
+    #[serde(default)]
+    ready: String,
+    /// A JSONPath, such as `.data.name`. Requires `value`.
+    #[serde(default)]
+    field: String,
+    /// The exact value that `field` must have.
+    #[serde(default)]
+    value: String,
+    /// The path of a snapshot that must contain the object with the same UID. This rejects an
+    /// object that was recreated by hand.
+    #[serde(default)]
+    same_as_in: String,
+    /// The node that has this snapshot. Defaults to the check's node.
+    #[serde(default)]
+    snapshot_node: String,
+}
+
+impl Probe for ObjectProbe {
+    const KEY: &str = "object";
+
+    fn default_name(&self) -> String {
+        let object = &self.reference;
+        match (self.exists, self.ready.as_str()) {
+            (false, _) => format!("{object} is gone"),
+            (true, "") if self.field.is_empty() => format!("{object} exists"),
+            (true, "") => format!("{} of {object} is {}", self.field, self.value),
+            (true, ready) => format!("{object} is ready, {ready}"),
         }
-        other => Ok(other),
-    };
-    let found = scene.patience.until(SETTLE, get).await?;
-    let object = match found.map_err(|reason| Outcome::could_not_look(&place, reason))? {
-        Found::Missing if probe.exists => {
-            return Err(Outcome::failed(place, "it does not exist", "it to exist"));
-        }
-        Found::Missing => {
-            let listed = lists_it(scene, &resource.path(&probe.namespace, ""), name).await;
-            let remark = cache_remark(kind, false, listed);
-            return Ok(Outcome::passed(format!("it does not exist{remark}")));
-        }
-        Found::Object(_) if !probe.exists => {
-            return Err(Outcome::failed(place, "it exists", "it to be gone"));
-        }
-        Found::Object(object) => object,
-    };
-    if !probe.same_as_in.is_empty() {
-        is_the_one_in(
-            scene,
-            probe,
-            &place,
-            &resource.key(&probe.namespace, name),
-            &object,
-        )?;
     }
-    if !probe.field.is_empty() {
-        has_value(probe, &place, &object)?;
+
+    fn validate(&self, table: &Table<'_>, cluster: Cluster) {
+        cluster.require_kubernetes(table, Self::KEY);
+        require_object(table, Self::KEY, &self.reference);
+        if !self.snapshot_node.is_empty() {
+            cluster.require_node(table, "snapshot_node", &self.snapshot_node);
+        }
+        validate_ready(table, &self.reference, &self.ready);
+        validate_field(table, &self.field, &self.value);
+        let details = [&self.ready, &self.field, &self.same_as_in];
+        if !self.exists && details.iter().any(|detail| !detail.is_empty()) {
+            let message = "nothing else can be checked on an object that must not exist";
+            table.error("", "lab::object", message, "expected only `exists = false`");
+        }
     }
-    let listed = lists_it(scene, &resource.path(&probe.namespace, ""), name).await;
-    let remark = cache_remark(kind, true, listed);
-    Ok(Outcome::passed(format!(
-        "the API serves it as asked{remark}"
-    )))
+
+    async fn check(&self, scene: &Scene<'_>) -> Result {
+        let place = match self.namespace.as_str() {
+            "" => self.reference.clone(),
+            namespace => format!("{} in namespace {namespace}", self.reference),
+        };
+        let (kind, name) = self
+            .reference
+            .split_once('/')
+            .unwrap_or((&self.reference, ""));
+        let Some(resource) = Registry::builtin().by_name(kind) else {
+            return Err(Outcome::could_not_look(
+                place,
+                format!("the lab names no known kind: {kind}"),
+            ));
+        };
+        let path = resource.path(&self.namespace, name);
+        // Pods become ready, and start anew after a restore; nothing else is waited for.
+        let get = async || match scene.api.get(&path).await {
+            Ok(Found::Object(object)) if self.exists && !is_ready(self, &object) => {
+                let found = format!("{} ready", ready(&object));
+                let expected = format!("{} ready", self.ready);
+                Err(Outcome::failed(&place, found, expected))
+            }
+            other => Ok(other),
+        };
+        let found = scene.patience.until(SETTLE, get).await?;
+        let object = match found.map_err(|reason| Outcome::could_not_look(&place, reason))? {
+            Found::Missing if self.exists => {
+                return Err(Outcome::failed(place, "it does not exist", "it to exist"));
+            }
+            Found::Missing => {
+                let listed = lists_it(scene, &resource.path(&self.namespace, ""), name).await;
+                let remark = cache_remark(kind, false, listed);
+                return Ok(Outcome::passed(format!("it does not exist{remark}")));
+            }
+            Found::Object(_) if !self.exists => {
+                return Err(Outcome::failed(place, "it exists", "it to be gone"));
+            }
+            Found::Object(object) => object,
+        };
+        if !self.same_as_in.is_empty() {
+            is_the_one_in(
+                scene,
+                self,
+                &place,
+                &resource.key(&self.namespace, name),
+                &object,
+            )?;
+        }
+        if !self.field.is_empty() {
+            has_value(self, &place, &object)?;
+        }
+        let listed = lists_it(scene, &resource.path(&self.namespace, ""), name).await;
+        let remark = cache_remark(kind, true, listed);
+        Ok(Outcome::passed(format!(
+            "the API serves it as asked{remark}"
+        )))
+    }
+}
+
+/// Kinds of which `kubectl get` shows how many are ready.
+const HAVE_READY: [&str; 6] = [
+    "Pod",
+    "Deployment",
+    "ReplicaSet",
+    "StatefulSet",
+    "DaemonSet",
+    "ReplicationController",
+];
+
+/// Reports a number of ready replicas that can't be, or that the object's kind has not.
+fn validate_ready(table: &Table<'_>, reference: &str, ready: &str) {
+    if ready.is_empty() {
+        return;
+    }
+    let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
+    let halves = ready.split_once('/');
+    if !halves.is_some_and(|(ready, wanted)| is_number(ready) && is_number(wanted)) {
+        let label = match is_number(ready) {
+            true => format!("expected \"{ready}/{ready}\""),
+            false => "expected the ready and the wanted ones, as in \"2/2\"".to_owned(),
+        };
+        let message = format!("`{ready}` does not say how many of how many are ready");
+        table.error("ready", "lab::object", &message, &label);
+        return;
+    }
+    let kind = reference
+        .split('/')
+        .next()
+        .and_then(|kind| Registry::builtin().by_name(kind));
+    if let Some(kind) = kind.filter(|one| !HAVE_READY.contains(&one.kind.as_str())) {
+        table.error(
+            "ready",
+            "lab::object",
+            &format!("a {} is never more or less ready", kind.kind),
+            &format!("expected no `ready`; {} have it", HAVE_READY.join(", ")),
+        );
+    }
+}
+
+fn validate_field(table: &Table<'_>, field: &str, value: &str) {
+    if field.is_empty() {
+        if !value.is_empty() {
+            let label = "expected `field` too, as in field = \".data.name\"";
+            table.error("value", "lab::object", "`value` requires `field`", label);
+        }
+        return;
+    }
+    if !table.has("value") {
+        let label = "expected `value` too; use \"\" if the field must be empty";
+        table.error("field", "lab::object", "`field` requires `value`", label);
+    }
+    if let Err(reason) = relaxed(field).and_then(|template| JsonPath::parse(&template)) {
+        let message = format!("`{field}` is not a valid JSONPath: {reason}");
+        let label = "expected a path as for `kubectl get -o jsonpath`, such as .data.name";
+        table.error("field", "lab::object", &message, label);
+    }
 }
 
 /// Whether a list has the object. None when the list can't be had, which is no matter

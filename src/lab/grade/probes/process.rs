@@ -1,51 +1,85 @@
 //! Looks for a process of the node.
 
-use lab_format::probes::ProcessProbe;
+use lab_format::defaults;
 use sandbox::NodeProcess;
+use schemars::JsonSchema;
+use serde::Deserialize;
 
-use super::{Result, Scene, flags};
-use crate::verdict::Outcome;
+use super::flags;
+use crate::{
+    probe::{Probe, Result, Scene},
+    verdict::Outcome,
+};
 
-pub fn look(scene: &Scene<'_>, probe: &ProcessProbe) -> Result {
-    let place = format!("the processes of {}", scene.node.name);
-    let all = all(scene, &place)?;
-    let found = newest(&all, &probe.name);
-    let process = match (found, probe.running) {
-        (None, false) => return Ok(Outcome::passed(format!("no {} runs", probe.name))),
-        (None, true) => {
-            let found = format!("no {} runs", probe.name);
-            return Err(Outcome::failed(place, found, "one that runs"));
+/// Checks a process on the node.
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct ProcessProbe {
+    /// The name of the process, as for `ps -C`.
+    #[serde(rename = "process")]
+    name: String,
+    /// If false, no such process may be running.
+    #[serde(default = "defaults::yes")]
+    running: bool,
+    /// Arguments that it must have. `--name=value` also matches `--name value`, and the last
+    /// occurrence counts.
+    #[serde(default)]
+    flags: Vec<String>,
+    /// The name of another process that must have started earlier.
+    #[serde(default)]
+    started_after: String,
+}
+
+impl Probe for ProcessProbe {
+    const KEY: &str = "process";
+
+    fn default_name(&self) -> String {
+        match self.running {
+            true => format!("{} is running as required", self.name),
+            false => format!("{} is not running", self.name),
         }
-        (Some(_), false) => {
-            let found = format!("{} runs", probe.name);
-            return Err(Outcome::failed(place, found, "none"));
-        }
-        (Some(process), true) => process,
-    };
-    let words = words(process);
-    if let Some(flag) = probe.flags.iter().find(|flag| !flags::has(&words, flag)) {
-        let name = flag.split('=').next().unwrap_or(flag);
-        let found = flags::value_of(&words, name).map_or_else(
-            || format!("{} runs without {name}", probe.name),
-            |value| format!("{} runs with {name}={value}", probe.name),
-        );
-        return Err(Outcome::failed(place, found, flag.clone()));
     }
-    if !probe.started_after.is_empty() {
-        let Some(other) = newest(&all, &probe.started_after) else {
-            let found = format!("no {} runs", probe.started_after);
-            return Err(Outcome::failed(place, found, "one that runs"));
+
+    async fn check(&self, scene: &Scene<'_>) -> Result {
+        let place = format!("the processes of {}", scene.node.name);
+        let all = all(scene, &place)?;
+        let found = newest(&all, &self.name);
+        let process = match (found, self.running) {
+            (None, false) => return Ok(Outcome::passed(format!("no {} runs", self.name))),
+            (None, true) => {
+                let found = format!("no {} runs", self.name);
+                return Err(Outcome::failed(place, found, "one that runs"));
+            }
+            (Some(_), false) => {
+                let found = format!("{} runs", self.name);
+                return Err(Outcome::failed(place, found, "none"));
+            }
+            (Some(process), true) => process,
         };
-        if process.started_at < other.started_at {
-            let found = format!(
-                "this {} has been running since before {} was started",
-                probe.name, probe.started_after
+        let words = words(process);
+        if let Some(flag) = self.flags.iter().find(|flag| !flags::has(&words, flag)) {
+            let name = flag.split('=').next().unwrap_or(flag);
+            let found = flags::value_of(&words, name).map_or_else(
+                || format!("{} runs without {name}", self.name),
+                |value| format!("{} runs with {name}={value}", self.name),
             );
-            let expected = format!("one that was started after {}", probe.started_after);
-            return Err(Outcome::failed(place, found, expected));
+            return Err(Outcome::failed(place, found, flag.clone()));
         }
+        if !self.started_after.is_empty() {
+            let Some(other) = newest(&all, &self.started_after) else {
+                let found = format!("no {} runs", self.started_after);
+                return Err(Outcome::failed(place, found, "one that runs"));
+            };
+            if process.started_at < other.started_at {
+                let found = format!(
+                    "this {} has been running since before {} was started",
+                    self.name, self.started_after
+                );
+                let expected = format!("one that was started after {}", self.started_after);
+                return Err(Outcome::failed(place, found, expected));
+            }
+        }
+        Ok(Outcome::passed(format!("{} runs", self.name)))
     }
-    Ok(Outcome::passed(format!("{} runs", probe.name)))
 }
 
 /// Every process of the scene's node.

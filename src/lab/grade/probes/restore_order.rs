@@ -10,49 +10,82 @@ use std::{
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
-use lab_format::probes::RestoreOrderProbe;
+use lab_format::{Cluster, Table};
+use schemars::JsonSchema;
+use serde::Deserialize;
 use serde_json::Value;
 
-use super::{Result, Scene, data_dir, process};
+use super::{data_dir, process};
 use crate::{
     logs,
     node::{Entry, Node},
+    probe::{Probe, Result, Scene},
     verdict::Outcome,
 };
 
 const EXPECTED: &str = "every API server to be stopped before etcd is restored, and started after";
 
-pub fn look(scene: &Scene<'_>, probe: &RestoreOrderProbe) -> Result {
-    let names: Vec<&str> = match probe.nodes.is_empty() {
-        true => vec![scene.node.name],
-        false => probe.nodes.iter().map(String::as_str).collect(),
-    };
-    let mut seen = Vec::new();
-    for name in names {
-        let node = Node {
-            fabric: scene.node.fabric,
-            name,
-        };
-        seen.push(Seen::of(scene, &node, probe)?);
+/// Checks that the API servers were stopped while etcd was restored.
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct RestoreOrderProbe {
+    /// The path of the restored data directory.
+    #[serde(rename = "restore_order")]
+    restored: String,
+    /// The path of the data directory that etcd used before.
+    before: String,
+    /// The nodes to check, each with its own member and API server. Defaults to the check's node.
+    #[serde(default)]
+    nodes: Vec<String>,
+}
+
+impl Probe for RestoreOrderProbe {
+    const KEY: &str = "restore_order";
+
+    fn default_name(&self) -> String {
+        "no API server ran while etcd was restored".into()
     }
-    if seen.iter().all(|node| node.renewed.is_none()) {
-        let reason = "no lease of the control plane is in it, so it can't be told";
-        return Err(Outcome::could_not_look(
-            scene.node.place(&probe.before),
-            reason,
-        ));
-    }
-    match objection(&seen) {
-        Some((node, found)) => {
-            let place = format!("{node}:{}", probe.restored);
-            Err(Outcome::failed(place, found, EXPECTED))
+
+    fn validate(&self, table: &Table<'_>, cluster: Cluster) {
+        cluster.require_kubernetes(table, Self::KEY);
+        table.require_absolute("restore_order", &self.restored);
+        table.require_absolute("before", &self.before);
+        for node in &self.nodes {
+            cluster.require_node(table, "nodes", node);
         }
-        None if seen.len() > 1 => Ok(Outcome::passed(
-            "every API server was stopped before the first restore and started after the last",
-        )),
-        None => Ok(Outcome::passed(
-            "the API server was stopped before the restore and started after etcd",
-        )),
+    }
+
+    async fn check(&self, scene: &Scene<'_>) -> Result {
+        let names: Vec<&str> = match self.nodes.is_empty() {
+            true => vec![scene.node.name],
+            false => self.nodes.iter().map(String::as_str).collect(),
+        };
+        let mut seen = Vec::new();
+        for name in names {
+            let node = Node {
+                fabric: scene.node.fabric,
+                name,
+            };
+            seen.push(Seen::of(scene, &node, self)?);
+        }
+        if seen.iter().all(|node| node.renewed.is_none()) {
+            let reason = "no lease of the control plane is in it, so it can't be told";
+            return Err(Outcome::could_not_look(
+                scene.node.place(&self.before),
+                reason,
+            ));
+        }
+        match objection(&seen) {
+            Some((node, found)) => {
+                let place = format!("{node}:{}", self.restored);
+                Err(Outcome::failed(place, found, EXPECTED))
+            }
+            None if seen.len() > 1 => Ok(Outcome::passed(
+                "every API server was stopped before the first restore and started after the last",
+            )),
+            None => Ok(Outcome::passed(
+                "the API server was stopped before the restore and started after etcd",
+            )),
+        }
     }
 }
 

@@ -7,13 +7,15 @@ use std::{
 };
 
 use bolt::{Meta, ReadTx};
-use lab_format::model::SnapshotProbe;
+use lab_format::{Cluster, Table, defaults, names::require_etcd_keys};
+use schemars::JsonSchema;
+use serde::Deserialize;
 use sha2::{Digest, Sha256};
 
-use super::{KUBE_SYSTEM, Result, Scene, keys_are_as_asked, stored_uid_is};
 use crate::{
     keyspace::{self, Keyspace},
     node::{Entry, Node},
+    probe::{KUBE_SYSTEM, Probe, Result, Scene, keys_are_as_asked, stored_uid_is},
     verdict::Outcome,
 };
 
@@ -22,39 +24,79 @@ use crate::{
 const CHECKSUM_BYTES: u64 = 32;
 const EXPECTED: &str = "a snapshot as `etcdctl snapshot save` writes it";
 
-pub fn look(scene: &Scene<'_>, probe: &SnapshotProbe) -> Result {
-    let interest: Vec<String> = probe
-        .holds
-        .iter()
-        .chain(&probe.lacks)
-        .cloned()
-        .chain([KUBE_SYSTEM.to_owned()])
-        .collect();
-    let place = scene.node.place(&probe.path);
-    let keyspace = read(&scene.node, &probe.path, &interest)?;
-    let own = keyspace
-        .value(KUBE_SYSTEM)
-        .is_some_and(|stored| stored_uid_is(stored, &scene.facts.kube_system_uid));
-    if probe.this_cluster && !own {
-        let found = "an intact snapshot, but of another cluster";
-        return Err(Outcome::failed(place, found, "a snapshot of this cluster"));
+/// Checks that a file is an intact etcd snapshot.
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct SnapshotProbe {
+    /// The path of the snapshot.
+    #[serde(rename = "snapshot")]
+    path: String,
+    /// It must come from this cluster, not from another run. Defaults to true if the lab has a
+    /// control plane.
+    this_cluster: Option<bool>,
+    /// Its revision must not be older than the start of the lab.
+    #[serde(default = "defaults::yes")]
+    since_start: bool,
+    /// Keys that it must contain.
+    #[serde(default)]
+    holds: Vec<String>,
+    /// Keys that it must not contain.
+    #[serde(default)]
+    lacks: Vec<String>,
+}
+
+impl Probe for SnapshotProbe {
+    const KEY: &str = "snapshot";
+
+    fn default_name(&self) -> String {
+        format!("{} is a snapshot of this cluster", self.path)
     }
-    if probe.since_start && keyspace.revision < scene.facts.revision {
-        let found = format!(
-            "a snapshot of revision {}, older than this lab (revision {})",
-            keyspace.revision, scene.facts.revision
-        );
-        return Err(Outcome::failed(
-            place,
-            found,
-            "a snapshot taken since the lab started",
-        ));
+
+    fn validate(&self, table: &Table<'_>, cluster: Cluster) {
+        table.require_absolute(Self::KEY, &self.path);
+        require_etcd_keys(table, "holds", &self.holds);
+        require_etcd_keys(table, "lacks", &self.lacks);
+        // Clusters are told apart by the UID of the namespace kube-system.
+        if self.this_cluster == Some(true) && cluster.control_planes == 0 {
+            let message = "`this_cluster` requires Kubernetes, but this lab has only etcd";
+            let label = "expected no `this_cluster`; identify the snapshot by keys in `holds`";
+            table.error("this_cluster", "lab::no-api", message, label);
+        }
     }
-    keys_are_as_asked(&place, &keyspace, &probe.holds, &probe.lacks)?;
-    Ok(Outcome::passed(format!(
-        "an intact snapshot of revision {}",
-        keyspace.revision
-    )))
+
+    async fn check(&self, scene: &Scene<'_>) -> Result {
+        let interest: Vec<String> = self
+            .holds
+            .iter()
+            .chain(&self.lacks)
+            .cloned()
+            .chain([KUBE_SYSTEM.to_owned()])
+            .collect();
+        let place = scene.node.place(&self.path);
+        let keyspace = read(&scene.node, &self.path, &interest)?;
+        let own = keyspace
+            .value(KUBE_SYSTEM)
+            .is_some_and(|stored| stored_uid_is(stored, &scene.facts.kube_system_uid));
+        if self.this_cluster.unwrap_or(scene.has_kubernetes) && !own {
+            let found = "an intact snapshot, but of another cluster";
+            return Err(Outcome::failed(place, found, "a snapshot of this cluster"));
+        }
+        if self.since_start && keyspace.revision < scene.facts.revision {
+            let found = format!(
+                "a snapshot of revision {}, older than this lab (revision {})",
+                keyspace.revision, scene.facts.revision
+            );
+            return Err(Outcome::failed(
+                place,
+                found,
+                "a snapshot taken since the lab started",
+            ));
+        }
+        keys_are_as_asked(&place, &keyspace, &self.holds, &self.lacks)?;
+        Ok(Outcome::passed(format!(
+            "an intact snapshot of revision {}",
+            keyspace.revision
+        )))
+    }
 }
 
 /// Reads an intact snapshot.

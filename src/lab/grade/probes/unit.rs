@@ -1,57 +1,105 @@
 //! Judges a unit of the node's init.
 
-use lab_format::probes::UnitProbe;
+use lab_format::{Cluster, Table};
+use sandbox::Exec;
+use schemars::JsonSchema;
+use serde::Deserialize;
 
-use super::{Result, Scene};
-use crate::{run::Ran, verdict::Outcome};
+use crate::{
+    probe::{Probe, Result, Scene},
+    run::Ran,
+    verdict::Outcome,
+};
 
-pub fn look(scene: &Scene<'_>, probe: &UnitProbe) -> Result {
-    let place = format!("the unit {} on {}", probe.name, scene.node.name);
-    let text = match scene.ran {
-        Some(Ran::Ended {
-            status: 0, stdout, ..
-        }) => stdout,
-        Some(Ran::Ended { stdout, .. }) => {
-            return Err(Outcome::could_not_look(place, stdout.trim()));
+/// Checks a systemd unit. Requires `active`, `enabled` or both.
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct UnitProbe {
+    /// The unit's full name, such as `etcd.service`.
+    #[serde(rename = "unit")]
+    name: String,
+    /// Whether it must be active or inactive.
+    active: Option<bool>,
+    /// Whether it must be enabled or disabled.
+    enabled: Option<bool>,
+}
+
+impl Probe for UnitProbe {
+    const KEY: &str = "unit";
+
+    fn default_name(&self) -> String {
+        format!("the unit {} is in the required state", self.name)
+    }
+
+    fn validate(&self, table: &Table<'_>, _: Cluster) {
+        if !table.has("active") && !table.has("enabled") {
+            let message = "`unit` requires a state to check";
+            table.error(
+                "",
+                "lab::missing-key",
+                message,
+                "expected `active` or `enabled`",
+            );
         }
-        Some(Ran::TooLong(_)) => {
-            return Err(Outcome::could_not_look(place, "the node's init is silent"));
-        }
-        Some(Ran::Not(reason)) => return Err(Outcome::could_not_look(place, reason)),
-        None => return Err(Outcome::could_not_look(place, "nobody was asked")),
-    };
-    let state = |name: &str| {
-        let line = text.lines().find_map(|line| line.strip_prefix(name));
-        line.and_then(|rest| rest.strip_prefix('='))
-            .unwrap_or_default()
-    };
-    if state("LoadState") != "loaded" {
-        let found = format!(
-            "{} (no such unit file, or a broken one)",
-            state("LoadState")
+    }
+
+    fn command(&self) -> Option<(Exec, u32)> {
+        // Use init's own executable, because the student may have replaced `systemctl`.
+        let script = format!(
+            "exec 2>&1; /proc/1/exe systemctl show '{}' \
+             --property=LoadState,ActiveState,UnitFileState",
+            self.name.replace('\'', r"'\''")
         );
-        return Err(Outcome::failed(place, found, "a unit that is loaded"));
+        Some((Exec::new(["/bin/sh", "-c", &script]), 10))
     }
-    let active = state("ActiveState");
-    if let Some(wanted) = probe.active
-        && (active == "active") != wanted
-    {
-        let expected = if wanted { "active" } else { "not active" };
-        return Err(Outcome::failed(place, active, expected));
-    }
-    let file = state("UnitFileState");
-    if let Some(wanted) = probe.enabled
-        && (file == "enabled") != wanted
-    {
-        let found = match file {
-            "" => "not enabled",
-            file => file,
+
+    async fn check(&self, scene: &Scene<'_>) -> Result {
+        let place = format!("the unit {} on {}", self.name, scene.node.name);
+        let text = match scene.ran {
+            Some(Ran::Ended {
+                status: 0, stdout, ..
+            }) => stdout,
+            Some(Ran::Ended { stdout, .. }) => {
+                return Err(Outcome::could_not_look(place, stdout.trim()));
+            }
+            Some(Ran::TooLong(_)) => {
+                return Err(Outcome::could_not_look(place, "the node's init is silent"));
+            }
+            Some(Ran::Not(reason)) => return Err(Outcome::could_not_look(place, reason)),
+            None => return Err(Outcome::could_not_look(place, "nobody was asked")),
         };
-        let expected = match wanted {
-            true => "enabled, so that it starts with the node",
-            false => "not enabled",
+        let state = |name: &str| {
+            let line = text.lines().find_map(|line| line.strip_prefix(name));
+            line.and_then(|rest| rest.strip_prefix('='))
+                .unwrap_or_default()
         };
-        return Err(Outcome::failed(place, found, expected));
+        if state("LoadState") != "loaded" {
+            let found = format!(
+                "{} (no such unit file, or a broken one)",
+                state("LoadState")
+            );
+            return Err(Outcome::failed(place, found, "a unit that is loaded"));
+        }
+        let active = state("ActiveState");
+        if let Some(wanted) = self.active
+            && (active == "active") != wanted
+        {
+            let expected = if wanted { "active" } else { "not active" };
+            return Err(Outcome::failed(place, active, expected));
+        }
+        let file = state("UnitFileState");
+        if let Some(wanted) = self.enabled
+            && (file == "enabled") != wanted
+        {
+            let found = match file {
+                "" => "not enabled",
+                file => file,
+            };
+            let expected = match wanted {
+                true => "enabled, so that it starts with the node",
+                false => "not enabled",
+            };
+            return Err(Outcome::failed(place, found, expected));
+        }
+        Ok(Outcome::passed(format!("{active}, {file}")))
     }
-    Ok(Outcome::passed(format!("{active}, {file}")))
 }

@@ -2,36 +2,160 @@
 
 mod compare;
 
-use lab_format::probes::{AnswerProbe, Fact};
+use lab_format::{Cluster, Table, defaults, names::require_object};
+use schemars::JsonSchema;
+use serde::Deserialize;
 use wire::etcdserverpb::Member;
 
-use super::{Result, Scene, flags, manifest, members, object::value_at, process, snapshot};
-use crate::{live::Found, verdict::Outcome};
+use super::{flags, manifest, members, object::value_at, process, snapshot};
+use crate::{
+    live::Found,
+    probe::{Probe, Result, Scene},
+    verdict::Outcome,
+};
 use compare::Truth;
 
 const ETCD_URL_PORT: u16 = 2379;
 
-pub async fn look(scene: &Scene<'_>, probe: &AnswerProbe) -> Result {
-    let place = scene.node.place(&probe.path);
-    let text = scene
-        .node
-        .text(&probe.path)
-        .map_err(|outcome| match outcome {
-            Ok(found) => Outcome::failed(&place, found, "a file with the answers"),
-            Err(blind) => blind,
-        })?;
-    let answer = if probe.line.is_empty() {
-        text
-    } else {
-        compare::line(&text, &probe.line).ok_or_else(|| {
-            let found = format!("no line `{}: …`", probe.line);
-            Outcome::failed(&place, found, "an answer")
-        })?
-    };
-    let truth = truth(scene, probe).await?;
-    match compare::objection(&truth, &answer) {
-        None => Ok(Outcome::passed("the answer is right")),
-        Some(found) => Err(Outcome::failed(place, found, truth.asked())),
+/// Compares the student's written answer with the live cluster.
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct AnswerProbe {
+    /// The path of the file that the student writes.
+    #[serde(rename = "answer")]
+    path: String,
+    /// The label before the answer: `leader` matches `leader: m2` and `leader=m2`. By default the
+    /// whole file is the answer.
+    #[serde(default)]
+    line: String,
+    /// What the student is asked for.
+    fact: Fact,
+    /// The key, prefix, snapshot or `kind/name` that the fact is about. Facts about the cluster
+    /// don't take it.
+    #[serde(default)]
+    of: String,
+    /// For the fact `object`: a path such as `spec.clusterIP`.
+    #[serde(default)]
+    field: String,
+    /// For the fact `object`: the object's namespace.
+    #[serde(default = "defaults::namespace")]
+    namespace: String,
+}
+
+/// Something about the live cluster that a student can be asked for.
+#[derive(Debug, Clone, Copy, PartialEq, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+enum Fact {
+    /// How etcd is run: `static pod` or `service`.
+    Deployment,
+    /// The server's version.
+    Version,
+    /// The client URLs of all members.
+    Endpoints,
+    /// The peer URLs of all members.
+    PeerUrls,
+    /// The data directory on the node, not in the container.
+    DataDir,
+    /// The value of etcd's `--cert-file`.
+    CertFile,
+    /// The value of etcd's `--key-file`.
+    KeyFile,
+    /// The value of etcd's `--trusted-ca-file`.
+    TrustedCaFile,
+    /// The leader's name, ID or endpoint.
+    Leader,
+    /// The database size of any member, in bytes or as etcdctl prints it, within 15 %.
+    DbSize,
+    /// The number of members.
+    MemberCount,
+    /// The IDs of all members.
+    MemberIds,
+    /// The names of all members.
+    MemberNames,
+    /// The cluster ID.
+    ClusterId,
+    /// The names of the members that don't respond. There must be at least one.
+    SilentMembers,
+    /// All keys with the prefix `of`, one per line.
+    Keys,
+    /// The revision at which the key `of` was last changed.
+    ModRevision,
+    /// The revision at which the key `of` was created.
+    CreateRevision,
+    /// How many times the key `of` was written.
+    KeyVersion,
+    /// The value of the key `of`.
+    KeyValue,
+    /// The value at `field` in the object `of`.
+    Object,
+    /// The output of `snapshot status` for the snapshot `of`.
+    SnapshotStatus,
+}
+
+impl Probe for AnswerProbe {
+    const KEY: &str = "answer";
+
+    fn default_name(&self) -> String {
+        match self.line.as_str() {
+            "" => format!("{} is right", self.path),
+            line => format!("the answer `{line}` is right"),
+        }
+    }
+
+    fn validate(&self, table: &Table<'_>, _: Cluster) {
+        table.require_absolute(Self::KEY, &self.path);
+        if !table.is_valid("fact") {
+            return;
+        }
+        let error = |message, label| table.error("", "lab::answer", message, label);
+        let needs_of = matches!(
+            self.fact,
+            Fact::Keys
+                | Fact::ModRevision
+                | Fact::CreateRevision
+                | Fact::KeyVersion
+                | Fact::KeyValue
+                | Fact::Object
+                | Fact::SnapshotStatus
+        );
+        match (needs_of, self.of.is_empty()) {
+            (true, true) => error(
+                "this fact requires a key, prefix, snapshot or object",
+                "expected `of`",
+            ),
+            (false, false) => error("this fact is about the whole cluster", "expected no `of`"),
+            _ if self.fact == Fact::Object => require_object(table, "of", &self.of),
+            _ => {}
+        }
+        if (self.fact == Fact::Object) == self.field.is_empty() {
+            error(
+                "`field` and the fact `object` must be used together",
+                "expected both or neither",
+            );
+        }
+    }
+
+    async fn check(&self, scene: &Scene<'_>) -> Result {
+        let place = scene.node.place(&self.path);
+        let text = scene
+            .node
+            .text(&self.path)
+            .map_err(|outcome| match outcome {
+                Ok(found) => Outcome::failed(&place, found, "a file with the answers"),
+                Err(blind) => blind,
+            })?;
+        let answer = if self.line.is_empty() {
+            text
+        } else {
+            compare::line(&text, &self.line).ok_or_else(|| {
+                let found = format!("no line `{}: …`", self.line);
+                Outcome::failed(&place, found, "an answer")
+            })?
+        };
+        let truth = truth(scene, self).await?;
+        match compare::objection(&truth, &answer) {
+            None => Ok(Outcome::passed("the answer is right")),
+            Some(found) => Err(Outcome::failed(place, found, truth.asked())),
+        }
     }
 }
 

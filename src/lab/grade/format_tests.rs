@@ -2,21 +2,13 @@
 
 use std::{collections::BTreeMap, path::Path};
 
-use crate::{
-    LoadError,
-    diagnostic::Diagnostic,
-    model::Lab,
-    parse::{load, parse},
-};
+use lab_format::{Lab, LoadError, diagnostic::Diagnostic};
+use serde_json::Value;
+
+use crate::{FORMAT, load};
 
 fn mistakes(text: &str) -> Vec<Diagnostic> {
-    match parse(
-        Path::new("lab-under-test"),
-        "lab.toml",
-        text,
-        1,
-        &BTreeMap::new(),
-    ) {
+    match FORMAT.parse(Path::new("lab-under-test"), text, 1, &BTreeMap::new()) {
         Err(LoadError::Mistakes(found)) => found,
         Err(other) => panic!("{other}"),
         Ok(_) => Vec::new(),
@@ -41,14 +33,9 @@ object = "deploy/{{ app }}"
 
 #[test]
 fn a_good_file_has_no_mistakes_and_its_templates_are_rendered() {
-    let lab = parse(
-        Path::new("lab-under-test"),
-        "lab.toml",
-        GOOD,
-        1,
-        &BTreeMap::new(),
-    )
-    .unwrap();
+    let lab = FORMAT
+        .parse(Path::new("lab-under-test"), GOOD, 1, &BTreeMap::new())
+        .unwrap();
     assert_eq!(lab.tasks[0].text, "Make shop.");
     assert_eq!(lab.points(), 1);
 }
@@ -281,17 +268,17 @@ fn mistakes_are_explained_in_plain_words() {
         (
             "[[task]]",
             "[task]",
-            "`[task]` has one pair of brackets: expected `[[task]]`",
+            "`[task]` needs double brackets: expected `[[task]]`",
         ),
         (
             "[[task.check]]",
             "[task.check]",
-            "expected `[[task.check]]`: there may be several",
+            "expected `[[task.check]]`: there can be several",
         ),
         (
             "[lab]",
             "[[lab]]",
-            "`[[lab]]` has two pairs of brackets: expected `[lab]`",
+            "`[[lab]]` needs single brackets: expected `[lab]`",
         ),
         (
             "id = \"one\"",
@@ -319,7 +306,7 @@ fn mistakes_are_explained_in_plain_words() {
         (
             object,
             &beside("field = \".data.a\""),
-            "nothing says for what: expected `value`",
+            "`field` requires `value`: expected `value`",
         ),
         (
             object,
@@ -375,7 +362,7 @@ fn all_mistakes_are_reported_at_once_in_the_order_of_the_file() {
         .replace("{{ app }}.", "{{ nobody }}.")
         + "\n[[task]]\nid = \"one\"\ntext = \"x\"\ncheck = [{ file = \"relative\" }]\n";
     let found = mistakes(&text);
-    let codes: Vec<_> = found.iter().map(|one| one.code).collect();
+    let codes: Vec<_> = found.iter().map(|one| one.code.as_str()).collect();
     assert_eq!(
         codes,
         [
@@ -413,14 +400,9 @@ fn nodes_are_named_by_what_they_are() {
         let text = GOOD
             .replace("[vars]", &format!("[cluster]\n{cluster}\n[vars]"))
             .replace("object = \"deploy/{{ app }}\"", "file = \"/x\"");
-        let lab = parse(
-            Path::new("lab-under-test"),
-            "lab.toml",
-            &text,
-            1,
-            &BTreeMap::new(),
-        )
-        .unwrap();
+        let lab = FORMAT
+            .parse(Path::new("lab-under-test"), &text, 1, &BTreeMap::new())
+            .unwrap();
         assert_eq!(lab.cluster.node_names().join(" "), nodes);
         assert_eq!(lab.cluster.member_names().join(" "), members);
         assert_eq!(Some(lab.home_node()), nodes.split(' ').next());
@@ -439,77 +421,90 @@ fn faults_depend_on_the_seed_and_on_what_is_given() {
             .iter()
             .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))
             .collect();
-        let lab = parse(Path::new("lab-under-test"), "lab.toml", &text, 1, &given).unwrap();
+        let lab = FORMAT
+            .parse(Path::new("lab-under-test"), &text, 1, &given)
+            .unwrap();
         format!("{:?}", lab.faults)
     };
     assert!(killed(&[]).contains("\"etcd\"") && !killed(&[]).contains("kubelet"));
     assert!(killed(&[("app", "bank")]).contains("kubelet"));
     let unknown = BTreeMap::from([("nobody".to_owned(), "x".to_owned())]);
-    let refused = parse(Path::new("lab-under-test"), "lab.toml", &text, 1, &unknown);
+    let refused = FORMAT.parse(Path::new("lab-under-test"), &text, 1, &unknown);
     assert!(matches!(refused, Err(LoadError::Mistakes(found)) if found[0].code == "lab::variable"));
 }
 
-/// The keys that a reader knows, as it tells them about an unknown one.
-fn keys_read(found: &[Diagnostic], table: &str) -> Vec<String> {
-    let help = found
-        .iter()
-        .filter(|mistake| mistake.code == "lab::unknown-key")
-        .filter_map(|mistake| mistake.help.as_deref())
-        .find(|help| help.starts_with(table))
-        .unwrap_or_else(|| panic!("{table} has no unknown key: {found:#?}"));
-    let words = help.split('`').skip(1).step_by(2);
-    let mut keys: Vec<String> = words.map(str::to_owned).collect();
-    keys.sort();
-    keys.dedup();
-    keys
+/// The schemas of all probes, and of all kinds of fault, with the header of their table.
+fn variants() -> [(&'static str, &'static Vec<Value>); 2] {
+    let tables = &FORMAT.schema()["properties"];
+    let check = &tables["task"]["items"]["properties"]["check"];
+    [("[[task.check]]", check), ("[[fault]]", &tables["fault"])]
+        .map(|(header, list)| (header, list["items"]["oneOf"].as_array().unwrap()))
 }
 
 #[test]
-fn the_schema_has_the_keys_that_are_read() {
-    let unknown = "unheard_of = 1\n";
-    for (name, mut keys) in crate::schema::keys() {
-        let (what, noun) = name.split_once(' ').unwrap_or((&name, ""));
-        let lab = match what {
-            "lab" => GOOD.replace("[lab]\n", &format!("[lab]\n{unknown}")),
-            "cluster" => format!("[cluster]\n{unknown}{GOOD}"),
-            "task" => GOOD.replace("[[task]]\n", &format!("[[task]]\n{unknown}")),
-            "hints" => GOOD.replace("[[task]]\n", "[[task]]\nhints = [{ unheard_of = 1 }]\n"),
-            "check" => format!("{GOOD}[[task.check]]\n{unknown}{noun} = \"x\"\n"),
-            "fault" => format!("{GOOD}[[fault]]\n{unknown}{noun} = \"x\"\n"),
-            "changes" => format!("{GOOD}[[wrong]]\n[[wrong.changes]]\n{unknown}"),
-            "setup" | "solution" | "wrong" => format!("{GOOD}[[{what}]]\n{unknown}"),
-            "pack" | "item" => format!("[[item]]\n{unknown}[pack]\n{unknown}"),
-            other => panic!("no reader of {other} is known"),
-        };
-        let found = match what {
-            "pack" | "item" => {
-                let dir = tempfile::tempdir().unwrap();
-                let file = dir.path().join("trial.toml");
-                std::fs::write(&file, lab).unwrap();
-                match crate::load_pack(&file) {
-                    Err(LoadError::Mistakes(found)) => found,
-                    other => panic!("{other:?}"),
-                }
+fn every_probe_and_fault_is_documented_and_has_its_own_key() {
+    for (_, all) in variants() {
+        for variant in all {
+            let key = variant["title"].as_str().unwrap();
+            assert!(
+                variant["required"]
+                    .as_array()
+                    .unwrap()
+                    .contains(&key.into()),
+                "{key}"
+            );
+            let users = all
+                .iter()
+                .filter(|one| one["properties"].get(key).is_some());
+            assert_eq!(users.count(), 1, "{key} is ambiguous");
+            assert!(variant["description"].is_string(), "{key}");
+            for (name, field) in variant["properties"].as_object().unwrap() {
+                assert!(field["description"].is_string(), "{key}: {name}");
             }
-            _ => mistakes(&lab),
-        };
-        let table = match what {
-            "lab" | "cluster" | "pack" => format!("[{what}]"),
-            _ => format!("[[{what}]]"),
-        };
-        keys.sort();
-        assert_eq!(keys, keys_read(&found, &table), "{name}");
+        }
     }
 }
 
 #[test]
-fn the_schema_has_every_probe_and_fault() {
-    let keys = crate::schema::keys();
-    for probe in crate::model::PROBES {
-        assert!(keys[&format!("check {probe}")].contains(&probe.to_owned()));
+fn every_key_of_the_wrong_type_gets_exactly_one_error() {
+    for (header, all) in variants() {
+        for variant in all {
+            let fields = variant["properties"].as_object().unwrap();
+            let keys: Vec<_> = fields.keys().map(|key| format!("{key} = 1.5")).collect();
+            let text = format!("{GOOD}{header}\n{}", keys.join("\n"));
+            let found = mistakes(&text);
+            let places: Vec<_> = found.iter().map(|one| &text[one.span.clone()]).collect();
+            assert_eq!(places, vec!["1.5"; keys.len()], "{found:#?}");
+        }
     }
-    for kind in crate::fault::KINDS {
-        assert!(keys[&format!("fault {kind}")].contains(&kind.to_owned()));
+}
+
+/// Each row: the checks of a task, and the code and text of all errors.
+#[test]
+fn errors_neither_hide_nor_cause_others() {
+    for (checks, expected) in [
+        // Such a task would always count as solved.
+        ("", "missing-key []"),
+        ("1, {}, { file = 'a' }", "wrong-type 1; probe {}; path 'a'"),
+        (
+            "{ file = 'a', exists = 1, x = 2 }",
+            "path 'a'; wrong-type 1; unknown-key x",
+        ),
+        ("{ file = '{{ dir }}/a' }", "template dir"),
+        (
+            "{ answer = '/a', fact = 'kyes', of = '/' }",
+            "choice 'kyes'",
+        ),
+        (
+            "{ members = 99999999999999999999 }",
+            "out-of-range 99999999999999999999",
+        ),
+        ("{ history = [], order = [{}] }", "path []; event {}"),
+    ] {
+        let text = format!("{GOOD}[[task]]\nid = 'two'\ntext = 'x'\ncheck = [{checks}]");
+        let show = |one: &Diagnostic| format!("{} {}", one.code, &text[one.span.clone()]);
+        let found: Vec<_> = mistakes(&text).iter().map(show).collect();
+        assert_eq!(found.join("; ").replace("lab::", ""), expected);
     }
 }
 
@@ -517,7 +512,7 @@ fn the_schema_has_every_probe_and_fault() {
 #[test]
 fn the_books_reference_is_up_to_date() {
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../book/src/lab-reference.md");
-    let made = crate::schema::reference();
+    let made = lab_format::reference::page(&FORMAT);
     if std::env::var_os("KUBEDRILL_BLESS").is_some() {
         std::fs::write(&page, &made).unwrap();
     }

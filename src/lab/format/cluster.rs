@@ -1,0 +1,150 @@
+//! `[cluster]`: the machines of a lab and their names.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::table::Table;
+
+/// The limit for external members and spare machines together.
+const MAX_ETCD_MACHINES: u8 = 7;
+
+/// What is installed on a spare etcd machine.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Spare {
+    /// The programs, the certificates, the user `etcd` and an empty `/var/lib/etcd`.
+    #[default]
+    Prepared,
+    /// Nothing related to etcd.
+    Bare,
+}
+
+/// The machines of the lab.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct Cluster {
+    /// The number of control planes. Each has its own etcd member unless `etcd` is set.
+    #[schemars(range(max = 5))]
+    pub control_planes: u8,
+    /// The number of workers. Without a control plane, the default is 0.
+    #[schemars(range(max = 3))]
+    pub workers: u8,
+    /// The number of external etcd members. They run as services, and the API servers use them.
+    #[schemars(range(max = MAX_ETCD_MACHINES))]
+    pub etcd: u8,
+    /// The number of etcd machines without a running member. At most 7 together with `etcd`.
+    #[schemars(range(max = MAX_ETCD_MACHINES))]
+    pub spare: u8,
+    /// What is installed on the spare machines.
+    #[schemars(extend("x-rule" = "lab::cluster"))]
+    pub spare_kind: Spare,
+    /// Whether the lab requires users other than root. If the host can't map any, it won't start.
+    pub users: bool,
+}
+
+impl Default for Cluster {
+    fn default() -> Self {
+        Self {
+            control_planes: 1,
+            workers: 1,
+            etcd: 0,
+            spare: 0,
+            spare_kind: Spare::default(),
+            users: false,
+        }
+    }
+}
+
+impl Cluster {
+    /// `controlplane`, `controlplane2`…
+    pub fn control_plane_names(self) -> Vec<String> {
+        (1..=self.control_planes)
+            .map(|number| match number {
+                1 => "controlplane".to_owned(),
+                _ => format!("controlplane{number}"),
+            })
+            .collect()
+    }
+
+    /// Whether a node of this name is a control plane; its API server is its own.
+    pub fn is_control_plane(name: &str) -> bool {
+        name.starts_with("controlplane")
+    }
+
+    /// `node01`, `node02`…
+    pub fn worker_names(self) -> Vec<String> {
+        (1..=self.workers)
+            .map(|number| format!("node{number:02}"))
+            .collect()
+    }
+
+    /// `etcd1`, `etcd2`…: those that run a member first, then the spare ones.
+    pub fn etcd_names(self) -> Vec<String> {
+        (1..=self.etcd + self.spare)
+            .map(|number| format!("etcd{number}"))
+            .collect()
+    }
+
+    /// The nodes on which a member runs when the lab starts; empty means none.
+    pub fn member_names(self) -> Vec<String> {
+        match self.etcd {
+            0 => self.control_plane_names(),
+            running => self.etcd_names().drain(..usize::from(running)).collect(),
+        }
+    }
+
+    /// The names of all nodes: control planes first, then workers, then etcd machines.
+    pub fn node_names(self) -> Vec<String> {
+        let mut names = self.control_plane_names();
+        names.extend(self.worker_names());
+        names.extend(self.etcd_names());
+        names
+    }
+
+    /// Reports `name`, a value of `key`, unless the cluster has such a node.
+    pub fn require_node(self, table: &Table<'_>, key: &str, name: &str) {
+        let nodes = self.node_names();
+        if !nodes.iter().any(|node| node == name) {
+            let message = format!("the cluster has no node `{name}`");
+            let label = format!("expected one of {}", nodes.join(", "));
+            table.error(key, "lab::unknown-node", &message, &label);
+        }
+    }
+
+    /// Reports `key` if the lab has only etcd machines.
+    pub fn require_kubernetes(self, table: &Table<'_>, key: &str) {
+        if self.control_planes == 0 {
+            let message = format!("`{key}` requires Kubernetes, but this lab has only etcd");
+            table.error(
+                key,
+                "lab::no-api",
+                &message,
+                "expected a control plane in [cluster]",
+            );
+        }
+    }
+
+    /// Fills in the default number of workers and reports contradictions.
+    pub(crate) fn resolve(&mut self, table: &Table<'_>) {
+        if !table.has("workers") {
+            self.workers = self.workers.min(self.control_planes);
+        }
+        let error = |key, message, label| table.error(key, "lab::cluster", message, label);
+        if self.etcd + self.spare > MAX_ETCD_MACHINES {
+            let label = "expected `etcd` and `spare` to add up to at most 7";
+            error("spare", "too many etcd machines", label);
+        }
+        if self.control_planes == 0 && self.workers > 0 {
+            let label = "expected 0, or `control_planes` to be at least 1";
+            error("workers", "workers require a control plane", label);
+        }
+        if self.control_planes == 0 && self.etcd + self.spare == 0 {
+            let label = "expected a control plane, or etcd machines in `etcd` or `spare`";
+            error("control_planes", "the lab has no machines", label);
+        }
+        if self.spare == 0 && table.has("spare_kind") {
+            let label = "expected `spare` to be at least 1";
+            error("spare_kind", "`spare_kind` requires a spare machine", label);
+        }
+    }
+}

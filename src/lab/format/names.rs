@@ -1,0 +1,78 @@
+//! Names in a lab's file that Kubernetes has to know: kinds, resources, verbs, conditions.
+
+use kube_api::resources::Registry;
+
+use crate::{
+    diagnostic::{did_you_mean, nearest},
+    table::Table,
+};
+
+/// The conditions of built-in kinds that people wait for.
+const CONDITIONS: [&str; 8] = [
+    "Available",
+    "Ready",
+    "Complete",
+    "Failed",
+    "Progressing",
+    "PodScheduled",
+    "Approved",
+    "Established",
+];
+
+/// Reports a reference (`deploy/web`) at `key` that names no object, or one of no known kind.
+pub fn require_object(table: &Table<'_>, key: &str, reference: &str) {
+    let parts = reference.split_once('/');
+    let is_one =
+        |(kind, name): &(&str, &str)| !kind.is_empty() && !name.is_empty() && !name.contains('/');
+    let Some((kind, _)) = parts.filter(is_one) else {
+        table.error(
+            key,
+            "lab::object",
+            &format!("`{reference}` names no object"),
+            "expected kind/name, as in deploy/web",
+        );
+        return;
+    };
+    if Registry::builtin().by_name(kind).is_none() {
+        let known = Registry::builtin().iter().flat_map(|one| one.names());
+        let known: Vec<&str> = known.collect();
+        table.error(
+            key,
+            "lab::kind",
+            &format!("`{kind}` is no kind that the API server knows"),
+            &did_you_mean(
+                kind,
+                &known,
+                "expected one of `kubectl api-resources`, as in deploy/web",
+            ),
+        );
+    }
+}
+
+/// Reports a condition that is a misspelt one of a built-in kind; others may have more.
+pub(crate) fn require_condition(table: &Table<'_>, condition: &str) {
+    let name = condition.split('=').next().unwrap_or_default();
+    if CONDITIONS
+        .iter()
+        .any(|known| known.eq_ignore_ascii_case(name))
+    {
+        return;
+    }
+    if let Some(near) = nearest(name, &CONDITIONS) {
+        table.error(
+            "condition",
+            "lab::condition",
+            &format!("nothing has the condition `{name}`"),
+            &format!("did you mean `{near}`?"),
+        );
+    }
+}
+
+/// Reports each of `etcd_keys`, the value of `key`, that doesn't start with a slash.
+pub fn require_etcd_keys(table: &Table<'_>, key: &str, etcd_keys: &[String]) {
+    for name in etcd_keys.iter().filter(|name| !name.starts_with('/')) {
+        let message = format!("`{name}` is not a Kubernetes key");
+        let label = "expected /registry/<resource>/<namespace>/<name>";
+        table.error(key, "lab::key", &message, label);
+    }
+}

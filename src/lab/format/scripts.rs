@@ -1,0 +1,148 @@
+//! `[[solution]]` and `[[wrong]]`: the scripts that `verify` tests a lab with.
+
+use std::{
+    collections::BTreeMap,
+    path::{Component, Path},
+};
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Map, Value};
+
+use crate::{
+    model::{Lab, Script, Wrong},
+    standard,
+    table::Table,
+};
+
+/// A script that must get full marks.
+#[derive(Deserialize, JsonSchema)]
+pub struct Solution {
+    /// The path of a bash script, relative to the lab's directory.
+    script: String,
+    /// A one-line title. Defaults to the path.
+    title: Option<String>,
+    /// Variables that `verify` sets for this script instead of drawing them.
+    #[serde(default)]
+    #[schemars(with = "BTreeMap<String, String>")]
+    with: Map<String, Value>,
+}
+
+/// A wrong turn: a script that must lose exactly the given tasks.
+#[derive(Deserialize, JsonSchema)]
+pub struct WrongTurn {
+    /// The path of a bash script, relative to the lab's directory. With `changes`, this is
+    /// usually a solution.
+    script: String,
+    /// A one-line title. Defaults to the path.
+    title: Option<String>,
+    /// Variables that `verify` sets for this script instead of drawing them.
+    #[serde(default)]
+    #[schemars(with = "BTreeMap<String, String>")]
+    with: Map<String, Value>,
+    /// Replacements to make in the script, in order.
+    #[serde(default)]
+    changes: Vec<Change>,
+    /// The ids of the tasks that the wrong turn must lose.
+    #[schemars(length(min = 1), extend("x-rule" = "lab::wrong-turn"))]
+    loses: Vec<String>,
+    /// Text that the report must contain.
+    #[serde(default)]
+    says: String,
+}
+
+/// A replacement in the script of a wrong turn.
+#[derive(Deserialize, JsonSchema)]
+#[schemars(extend("x-example" = r#"{ text = "…", becomes = "…" }"#))]
+struct Change {
+    /// Text in the script. Every occurrence is replaced.
+    text: String,
+    /// The replacement. By default the text is removed.
+    #[serde(default)]
+    becomes: String,
+}
+
+impl Solution {
+    /// Reads the script and validates the variables.
+    pub fn load(self, table: &Table<'_>, lab: &Lab) -> Script {
+        let mut given = BTreeMap::new();
+        for (name, value) in self.with {
+            let message = match value {
+                _ if !lab.vars.contains_key(&name) => format!("the lab has no variable `{name}`"),
+                Value::String(value) => {
+                    given.insert(name, value);
+                    continue;
+                }
+                _ => format!("the value of `{name}` is not a string"),
+            };
+            let label = "expected a name from [vars] with a string value";
+            table
+                .child("with")
+                .error(&name, "lab::variable", &message, label);
+        }
+        Script {
+            title: self.title.unwrap_or_else(|| self.script.clone()),
+            text: read(table, &lab.dir, &self.script),
+            file: self.script,
+            changed: false,
+            given,
+        }
+    }
+}
+
+impl WrongTurn {
+    /// Reads the script, applies the changes and validates the task ids.
+    pub fn load(self, table: &Table<'_>, lab: &Lab) -> Wrong {
+        let original = Solution {
+            script: self.script,
+            title: self.title,
+            with: self.with,
+        };
+        let mut script = original.load(table, lab);
+        for (Change { text, becomes }, table) in self.changes.iter().zip(table.children("changes"))
+        {
+            script.changed = true;
+            if !text.is_empty() && script.text.contains(text) {
+                script.text = script.text.replace(text, becomes);
+            } else if !script.text.is_empty() {
+                let message = format!("the script `{}` does not contain `{text}`", script.file);
+                table.error(
+                    "text",
+                    "lab::change",
+                    &message,
+                    "expected text from the script",
+                );
+            }
+        }
+        let known: Vec<&str> = lab.tasks.iter().map(|task| task.id.as_str()).collect();
+        for id in self.loses.iter().filter(|id| !known.contains(&id.as_str())) {
+            let message = format!("the lab has no task `{id}`");
+            let label = match known.is_empty() {
+                true => "the lab has no tasks".to_owned(),
+                false => format!("expected one of {}", known.join(", ")),
+            };
+            table.error("loses", "lab::unknown-task", &message, &label);
+        }
+        Wrong {
+            script,
+            loses: self.loses,
+            says: self.says,
+        }
+    }
+}
+
+/// The text of a script. Empty after an error.
+fn read(table: &Table<'_>, dir: &Path, file: &str) -> String {
+    let mut parts = Path::new(file).components();
+    if !parts.all(|part| matches!(part, Component::Normal(_) | Component::CurDir)) {
+        let message = format!("the script `{file}` is outside the lab");
+        let label = "expected a path inside the lab's directory";
+        table.error("script", "lab::script", &message, label);
+        return String::new();
+    }
+    standard::read_unix(&dir.join(file)).unwrap_or_else(|error| {
+        let message = format!("could not read the script `{file}`");
+        table.error("script", "lab::script", &message, &error.to_string());
+        String::new()
+    })
+}

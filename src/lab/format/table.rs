@@ -1,0 +1,96 @@
+//! Validation after reading: reports errors at the position of a table's keys.
+
+use std::{
+    cell::RefCell,
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+};
+
+use crate::diagnostic::{Diagnostics, LoadError};
+
+/// Where the values of a file came from, and the errors found so far. Values are identified by
+/// their path in the deserialized data, such as `/task/0/id`.
+pub(crate) struct Source {
+    pub diagnostics: RefCell<Diagnostics>,
+    pub spans: BTreeMap<String, Range<usize>>,
+    /// Values that were reported as missing or invalid, and hold a placeholder.
+    pub invalid: BTreeSet<String>,
+}
+
+impl Source {
+    /// The file's top-level table.
+    pub fn root(&self) -> Table<'_> {
+        Table {
+            source: self,
+            path: String::new(),
+        }
+    }
+
+    /// Fails with all errors, if there were any.
+    pub fn finish(self) -> Result<(), LoadError> {
+        let found = self.diagnostics.into_inner().into_sorted();
+        match found.is_empty() {
+            true => Ok(()),
+            false => Err(LoadError::Mistakes(found)),
+        }
+    }
+}
+
+/// The TOML table that a value was read from.
+pub struct Table<'a> {
+    source: &'a Source,
+    path: String,
+}
+
+impl Table<'_> {
+    fn path_of(&self, key: &str) -> String {
+        format!("{}/{key}", self.path)
+    }
+
+    /// The nested table `key`.
+    pub fn child(&self, key: &str) -> Self {
+        Self {
+            source: self.source,
+            path: self.path_of(key),
+        }
+    }
+
+    /// The tables in the list `key`, to be zipped with the values read from them.
+    pub fn children(&self, key: &str) -> impl Iterator<Item = Self> {
+        (0..)
+            .map(move |index| self.child(&format!("{key}/{index}")))
+            .take_while(|child| self.source.spans.contains_key(&child.path))
+    }
+
+    /// Whether the author wrote `key`, as opposed to leaving it at its default.
+    pub fn has(&self, key: &str) -> bool {
+        self.source.spans.contains_key(&self.path_of(key))
+    }
+
+    /// False if `key` could not be read. It has been reported, and its value is a placeholder.
+    pub fn is_valid(&self, key: &str) -> bool {
+        let invalid = &self.source.invalid;
+        !invalid.contains(&self.path) && !invalid.contains(&self.path_of(key))
+    }
+
+    /// Reports an error at the value of `key`, or at the table if `key` is empty or absent.
+    /// `label` says what was expected. Errors about placeholders are dropped.
+    pub fn error(&self, key: &str, code: &str, message: &str, label: &str) {
+        if !self.is_valid(key) {
+            return;
+        }
+        let spans = &self.source.spans;
+        let span = spans.get(&self.path_of(key)).or(spans.get(&self.path));
+        let mut diagnostics = self.source.diagnostics.borrow_mut();
+        diagnostics.add(code, span.cloned().unwrap_or(0..0), message, label);
+    }
+
+    /// Reports `path`, the value of `key`, unless it is absolute or empty.
+    pub fn require_absolute(&self, key: &str, path: &str) {
+        if !path.is_empty() && !path.starts_with('/') {
+            let message = format!("`{path}` is not an absolute path");
+            let label = "expected a path on the node, starting with /";
+            self.error(key, "lab::path", &message, label);
+        }
+    }
+}

@@ -1,0 +1,38 @@
+//! Loads labs and packs, using the lab format with this crate's probes.
+
+use std::{collections::BTreeMap, path::Path, sync::LazyLock};
+
+use lab_format::{Format, Lab, LoadError, Pack, pack};
+
+use crate::probes;
+
+/// The complete lab format.
+pub static FORMAT: LazyLock<Format> = LazyLock::new(|| Format::new(probes::syntax()));
+
+/// Loads the lab in `dir` and draws its variables from `seed`.
+///
+/// # Errors
+/// The file can't be read, or has errors. All of them are returned.
+pub fn load(dir: &Path, seed: u64) -> Result<Lab, LoadError> {
+    load_with(dir, seed, &BTreeMap::new())
+}
+
+/// Like [`load`], but the variables in `given` are set instead of drawn.
+///
+/// # Errors
+/// As for [`load`], or `given` names an unknown variable.
+pub fn load_with(
+    dir: &Path,
+    seed: u64,
+    given: &BTreeMap<String, String>,
+) -> Result<Lab, LoadError> {
+    FORMAT.load(dir, seed, given)
+}
+
+/// Loads the exam pack in `file`.
+///
+/// # Errors
+/// As for [`load`], or one of the pack's labs doesn't load.
+pub fn load_pack(file: &Path) -> Result<Pack, LoadError> {
+    pack::load(&FORMAT, file)
+}

@@ -1,0 +1,169 @@
+//! The grader process, which runs the probes inside the lab's network.
+
+use std::{
+    ffi::OsString,
+    io::{self, Read, Write},
+    net::Ipv4Addr,
+    process::ExitCode,
+};
+
+use sandbox::Fabric;
+
+use crate::{
+    assignment::{Answer, Assignment, Facts},
+    live::{Api, Etcd, Found, Identity},
+    node::Node,
+    patience::Patience,
+    probe::{SETTLE, Scene, uid},
+    probes,
+};
+
+/// The internal applet that looks: an [`Assignment`] comes on standard input, [`Answer`]s go
+/// to standard output, a line each, all as JSON.
+pub fn inside(_: Vec<OsString>) -> ExitCode {
+    let answer = match read_assignment() {
+        Ok(assignment) => look(&assignment),
+        Err(error) => Answer::Trouble(format!("the grader got no assignment: {error}")),
+    };
+    match serde_json::to_writer(io::stdout().lock(), &answer) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(_) => ExitCode::FAILURE,
+    }
+}
+
+fn read_assignment() -> Result<Assignment, String> {
+    let mut text = String::new();
+    io::stdin()
+        .read_to_string(&mut text)
+        .map_err(|error| error.to_string())?;
+    serde_json::from_str(&text).map_err(|error| error.to_string())
+}
+
+fn look(assignment: &Assignment) -> Answer {
+    let fabric = match Fabric::attach(&assignment.fabric_dir) {
+        Ok(Some(fabric)) => fabric,
+        Ok(None) => return Answer::Trouble("the lab is not running".into()),
+        Err(error) => return Answer::Trouble(error.to_string()),
+    };
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build();
+    match runtime {
+        Ok(runtime) => runtime.block_on(answer(assignment, &fabric)),
+        Err(error) => Answer::Trouble(error.to_string()),
+    }
+}
+
+/// Says which check is being looked at, on a line of its own. Who no longer listens needs
+/// no answer, so trouble with it is none.
+fn tell_looking(check: usize) {
+    if let Ok(mut line) = serde_json::to_vec(&Answer::Looking(check)) {
+        line.push(b'\n');
+        let mut out = io::stdout().lock();
+        let _ = out.write_all(&line).and_then(|()| out.flush());
+    }
+}
+
+/// What the process that was sent does.
+async fn answer(assignment: &Assignment, fabric: &Fabric) -> Answer {
+    let control_plane = assignment
+        .control_plane
+        .as_ref()
+        .and_then(|name| assignment.addresses.get(name).copied())
+        .unwrap_or(Ipv4Addr::LOCALHOST);
+    let clients = Etcd::new(&assignment.certificates)
+        .and_then(|etcd| Ok((etcd, Api::new(&assignment.certificates, control_plane)?)));
+    let (etcd, api) = match clients {
+        Ok(clients) => clients,
+        Err(reason) => return Answer::Trouble(reason),
+    };
+    let Some(facts) = &assignment.facts else {
+        return match facts_now(assignment, fabric, &etcd, &api).await {
+            Ok(facts) => Answer::Facts(facts),
+            Err(reason) => Answer::Trouble(reason),
+        };
+    };
+    let mut outcomes = Vec::new();
+    let patience = Patience::default();
+    for (at, check) in assignment.checks.iter().enumerate() {
+        tell_looking(at);
+        let scene = Scene {
+            node: Node {
+                fabric,
+                name: &check.node,
+            },
+            addresses: &assignment.addresses,
+            address: assignment
+                .addresses
+                .get(&check.node)
+                .copied()
+                .unwrap_or(control_plane),
+            has_kubernetes: assignment.control_plane.is_some(),
+            facts,
+            etcd: &etcd,
+            api: &api,
+            patience: &patience,
+            certificates: &assignment.certificates,
+            ran: assignment.ran.get(at).and_then(Option::as_ref),
+        };
+        outcomes.push(probes::run(check, &scene).await);
+    }
+    Answer::Outcomes(outcomes)
+}
+
+/// What the members that the lab starts with know; its setup may have taken some down. One may
+/// be behind the others by a moment: who is furthest on of the first one's cluster is believed.
+/// `None` if none runs by design.
+async fn furthest_on(assignment: &Assignment, etcd: &Etcd) -> Result<Option<Identity>, String> {
+    let (mut furthest, mut trouble) = (None::<Identity>, None);
+    for name in &assignment.members {
+        let address = assignment.addresses.get(name);
+        let address = *address.unwrap_or(&Ipv4Addr::LOCALHOST);
+        match (etcd.identity(address).await, &furthest) {
+            (Ok(one), Some(known)) if !one.is_further_than(known) => {}
+            (Ok(one), _) => furthest = Some(one),
+            (Err(reason), _) => trouble = Some(reason),
+        }
+    }
+    match (furthest, trouble) {
+        (None, Some(reason)) => Err(reason),
+        (furthest, _) => Ok(furthest),
+    }
+}
+
+async fn facts_now(
+    assignment: &Assignment,
+    fabric: &Fabric,
+    etcd: &Etcd,
+    api: &Api,
+) -> Result<Facts, String> {
+    let mut facts = Facts::default();
+    let known = Patience::default()
+        .until(SETTLE, async || furthest_on(assignment, etcd).await)
+        .await?;
+    if let Some(identity) = known {
+        facts.etcd_cluster_id = identity.cluster_id;
+        facts.revision = identity.revision;
+        facts.raft_term = identity.raft_term;
+        facts.leader = identity
+            .members
+            .iter()
+            .find(|member| member.id == identity.leader)
+            .map(|member| member.name.clone())
+            .unwrap_or_default();
+        for member in identity.members {
+            facts.etcd_member_ids.insert(member.name, member.id);
+        }
+    }
+    if assignment.control_plane.is_some() {
+        facts.kube_system_uid = match api.get("/api/v1/namespaces/kube-system").await? {
+            Found::Object(object) => uid(&object),
+            Found::Missing => return Err("the namespace kube-system does not exist".into()),
+        };
+    }
+    for name in assignment.addresses.keys() {
+        let node = Node { fabric, name };
+        facts.manifests.extend(probes::manifest::all(&node));
+    }
+    Ok(facts)
+}
