@@ -92,7 +92,7 @@ const NO_BACKUPS: &[(&str, &str, &str)] = &[
     (
         "random bytes",
         "head -c 65536 /dev/urandom >$F",
-        "65536 bytes that are no database of etcd",
+        "65536 bytes that are not an etcd database",
     ),
     (
         "a snapshot's first half",
@@ -127,7 +127,7 @@ const NO_BACKUPS: &[(&str, &str, &str)] = &[
     (
         "a snapshot of another cluster",
         "base64 -d /root/foreign >$F",
-        "an intact snapshot, but of another cluster",
+        "an intact snapshot, but from another cluster",
     ),
     (
         "a tar archive",
@@ -156,12 +156,12 @@ const NO_BACKUPS: &[(&str, &str, &str)] = &[
     (
         "10 GB of nothing",
         "truncate -s 10000000000 $F",
-        "10000000000 bytes that are no database of etcd",
+        "10000000000 bytes that are not an etcd database",
     ),
     (
         "a snapshot blown up to 10 GB",
         "cp $GOOD $F; truncate -s 10000000032 $F",
-        "a file of 10000000032 bytes whose database makes a snapshot of ",
+        "a file of 10000000032 bytes instead of the snapshot's ",
     ),
     (
         "the API's objects",

@@ -103,7 +103,7 @@ const IMPOSSIBLE: &[(&str, &str, &str)] = &[
     (
         "a-port-that-nobody-has",
         "line = 2399\nfile = \"/etc/kubernetes/manifests/etcd.yaml\"",
-        "does not listen on port 2399 of another address than 127.0.0.1",
+        "does not listen on port 2399 at any address other than 127.0.0.1",
     ),
     (
         "no-directory",
@@ -118,7 +118,7 @@ const IMPOSSIBLE: &[(&str, &str, &str)] = &[
     (
         "no-process",
         "killed = \"nobody\"",
-        "there is no process nobody to be killed",
+        "there is no process nobody to kill",
     ),
 ];
 
@@ -151,11 +151,11 @@ fn a_fault_that_is_written_wrong_is_pointed_at() {
     let dir = lab(&home, "wrong", text);
     let ended = run(home.kubedrill(["start"]).arg(&dir), "").expect(2);
     for said in [
-        "`taken` is `localhost`",
-        "`by` is `a b`",
-        "`line` of [[fault]] is out of range",
-        "`hold_ms` of [[fault]] is `soon`",
-        "the fault names 2 kinds",
+        "`localhost` is not a valid address",
+        "`a b` is not a valid unit name",
+        "`line` in [[fault]] is out of range",
+        "`hold_ms` in [[fault]] is `soon`",
+        "names more than one kind",
     ] {
         assert!(ended.stderr.contains(said), "{said}: {ended:?}");
     }

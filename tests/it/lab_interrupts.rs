@@ -87,7 +87,7 @@ fn interrupted_while_the_learner_works() {
         start.await_text("made");
         assert_eq!(home.state(), "running");
         let second = run(&mut home.kubedrill(["start", LAB]), "").expect(2);
-        let way_back = format!("runs already; `kubedrill shell --lab {LAB}` opens");
+        let way_back = format!("is already running; `kubedrill shell --lab {LAB}` opens");
         assert!(second.stderr.contains(&way_back), "{second:?}");
         start.signal(signal);
         let ended = start.wait();

@@ -157,7 +157,7 @@ fn what_else_is_typed_wrongly_is_told() {
     let several = "several labs were started; name one of a, b";
     assert!(ended.stderr.contains(several), "{ended:?}");
     for (place, status, says) in [
-        ("/proc/nowhere", 5, "KUBEDRILL_HOME says which"),
+        ("/proc/nowhere", 5, "set KUBEDRILL_HOME to one"),
         ("relative", 1, "Ready after"),
     ] {
         let mut start = home.kubedrill(["start", "single-node-etcd", "--discard"]);

@@ -66,7 +66,7 @@ impl Cluster {
             .collect()
     }
 
-    /// Whether a node of this name is a control plane; its API server is its own.
+    /// Whether the node is a control plane, with its own API server.
     pub fn is_control_plane(name: &str) -> bool {
         name.starts_with("controlplane")
     }
@@ -78,14 +78,14 @@ impl Cluster {
             .collect()
     }
 
-    /// `etcd1`, `etcd2`…: those that run a member first, then the spare ones.
+    /// `etcd1`, `etcd2`…: the external members first, then the spare machines.
     pub fn etcd_names(self) -> Vec<String> {
         (1..=self.etcd + self.spare)
             .map(|number| format!("etcd{number}"))
             .collect()
     }
 
-    /// The nodes on which a member runs when the lab starts; empty means none.
+    /// The nodes that run an etcd member when the lab starts. May be empty.
     pub fn member_names(self) -> Vec<String> {
         match self.etcd {
             0 => self.control_plane_names(),

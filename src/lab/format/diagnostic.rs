@@ -1,4 +1,4 @@
-//! What is wrong with a lab file, where, and what was expected.
+//! Errors in lab files, each with its position and what was expected.
 
 use std::{fmt, io, ops::Range, path::PathBuf, sync::Arc};
 
@@ -12,23 +12,23 @@ pub enum LoadError {
     Mistakes(Vec<Diagnostic>),
 }
 
-/// One mistake in one file, with the place that shows it.
+/// One error in a file.
 #[derive(Debug, Clone)]
 pub struct Diagnostic {
-    /// Stable name of the rule, for machines: `lab::unknown-key` and the like.
+    /// The stable name of the rule, such as `lab::unknown-key`.
     pub code: String,
     /// What is wrong, in one sentence.
     pub message: String,
     /// Byte range in the source; an empty range points between two characters.
     pub span: Range<usize>,
-    /// What stands at the place, or what was expected there.
+    /// Shown under the span: what was found or expected there.
     pub label: String,
-    /// What to do about it, if there is more to say than the label does.
+    /// Further advice, if any.
     pub help: Option<String>,
     source: Arc<Source>,
 }
 
-/// A file's name as it was given, and what is in it.
+/// A file's name, as given, and its contents.
 #[derive(Debug)]
 struct Source {
     file: String,
@@ -36,7 +36,7 @@ struct Source {
 }
 
 impl Diagnostic {
-    /// Line of the place, counted from 1.
+    /// The line number, starting at 1.
     pub fn line(&self) -> usize {
         let text = self.text();
         let end = self.span.start.min(text.len());
@@ -47,7 +47,7 @@ impl Diagnostic {
             + 1
     }
 
-    /// Column of the place in characters, counted from 1.
+    /// The column in characters, starting at 1.
     pub fn column(&self) -> usize {
         let text = self.text();
         let before = text.get(..self.span.start).unwrap_or(text);
@@ -74,7 +74,7 @@ impl fmt::Display for Diagnostic {
 
 impl std::error::Error for Diagnostic {}
 
-/// Collects the mistakes of one file, so that all are shown at once.
+/// Collects the errors of one file, so that all can be shown at once.
 #[derive(Debug)]
 pub struct Diagnostics {
     source: Arc<Source>,
@@ -82,7 +82,7 @@ pub struct Diagnostics {
 }
 
 impl Diagnostics {
-    /// Starts an empty list for `text`, shown to people as `file`.
+    /// Starts an empty list for `text`. Messages refer to it as `file`.
     pub fn new(file: &str, text: &str) -> Self {
         let source = Source {
             file: file.to_owned(),
@@ -94,7 +94,7 @@ impl Diagnostics {
         }
     }
 
-    /// Adds a mistake at `span`.
+    /// Adds an error at `span`.
     pub fn add(
         &mut self,
         code: &str,
@@ -118,14 +118,14 @@ impl Diagnostics {
         &self.source.text
     }
 
-    /// Everything found so far, in the order of the file.
+    /// All errors, sorted by position.
     pub fn into_sorted(mut self) -> Vec<Diagnostic> {
         self.found.sort_by_key(|d| (d.span.start, d.span.end));
         self.found
     }
 }
 
-/// The word of `known` that is nearest to `word`, if it is near enough to be meant.
+/// The entry of `known` closest to `word`, if `word` could be a typo for it.
 pub fn nearest<'a>(word: &str, known: &[&'a str]) -> Option<&'a str> {
     known
         .iter()

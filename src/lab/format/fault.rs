@@ -1,6 +1,5 @@
-//! Faults as data: what is broken on a node once the lab's facts are known and before the
-//! learner is let in. What a fault makes of a file, and what is run on the node, is decided
-//! here; who reads and writes the node's files and runs things there is the caller.
+//! Faults: what is broken on a node after the grader has recorded the initial state and before the
+//! lab opens. This module computes file contents and scripts; the caller does the IO.
 
 use kube_api::certificate;
 
@@ -12,7 +11,7 @@ mod relay;
 pub use definition::{Fault, FaultKind};
 pub use files::{Contents, apply};
 
-/// Something that is run on the node as root, once the fault's files are written.
+/// A script to run on the node as root after the fault's files are written.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Step {
     /// For `bash -c`.
@@ -21,14 +20,14 @@ pub struct Step {
     pub words: Vec<String>,
 }
 
-/// Why a fault can't be brought about: the lab file does not fit the node.
+/// Why a fault can't be injected: the node is not as the lab file assumes.
 #[derive(Debug, thiserror::Error)]
 pub enum FaultError {
     #[error("{file} has no flag {flag}")]
     NoFlag { file: String, flag: String },
-    #[error("{file} does not hold {text:?}")]
+    #[error("{file} does not contain {text:?}")]
     NoText { file: String, text: String },
-    #[error("{0} is no text")]
+    #[error("{0} is not a text file")]
     NoUtf8(String),
     #[error("{file}: {source}")]
     Certificate {
@@ -37,21 +36,20 @@ pub enum FaultError {
     },
     #[error("{file} can't be damaged: {reason}")]
     Damage { file: String, reason: String },
-    #[error("{file} does not listen on port {port} of another address than 127.0.0.1")]
+    #[error("{file} does not listen on port {port} at any address other than 127.0.0.1")]
     NoPort { file: String, port: u16 },
 }
 
-/// The files of a node that a fault reads, and which of them it writes.
+/// The files that a fault reads and writes on its node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Files {
     /// Absolute paths.
     pub reads: Vec<String>,
-    /// What is written, in the order of [`apply`]'s answers, with the permission bits that
-    /// a file gets which is written as a whole.
+    /// Paths in the order of [`apply`]'s results, each with the mode it gets if it is replaced.
     pub writes: Vec<(String, u32)>,
 }
 
-/// The authority of a certificate of kubeadm's layout, without its ending.
+/// The path, without extension, of the CA that signs a certificate in kubeadm's layout.
 fn authority_of(certificate: &str) -> &'static str {
     if certificate.ends_with("/apiserver-etcd-client.crt") || certificate.contains("/pki/etcd/") {
         "/etc/kubernetes/pki/etcd/ca"
@@ -109,7 +107,7 @@ impl FaultKind {
         }
     }
 
-    /// What is run once the files are written. `kills` is what the fault kills.
+    /// The script to run after the files are written, if any. `kills` is [`Fault::kills`].
     pub fn step(&self, kills: &str) -> Option<Step> {
         let step = |script, words: &[&str]| {
             let words = words.iter().map(|word| (*word).to_owned()).collect();

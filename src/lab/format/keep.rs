@@ -1,4 +1,4 @@
-//! Files that are replaced whole or not at all.
+//! Atomic file replacement.
 
 use std::{
     fs::{self, File},
@@ -6,17 +6,16 @@ use std::{
     path::Path,
 };
 
-/// Puts `bytes` in the place of the file `path`, whose folder exists. Whoever reads meanwhile,
-/// or after the program was killed at any moment, finds the old file or the new one.
+/// Replaces the file `path`, whose directory must exist. Readers see either the old or the new
+/// contents, even if the program is killed.
 ///
 /// # Errors
-/// The new one can't be written; the old one is left then.
+/// The new file can't be written. The old one is unchanged.
 pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
     put(path, bytes, |_| Ok(()))
 }
 
-/// Like [`replace`], and it holds when the machine crashes, too. That takes a disk some
-/// milliseconds.
+/// Like [`replace`], but also safe if the machine crashes. Syncing takes a few milliseconds.
 ///
 /// # Errors
 /// See [`replace`].

@@ -1,4 +1,4 @@
-//! Names in a lab's file that Kubernetes has to know: kinds, resources, verbs, conditions.
+//! Validates Kubernetes names in a lab file: objects, conditions and etcd keys.
 
 use kube_api::resources::Registry;
 
@@ -19,7 +19,7 @@ const CONDITIONS: [&str; 8] = [
     "Established",
 ];
 
-/// Reports a reference (`deploy/web`) at `key` that names no object, or one of no known kind.
+/// Reports `reference`, the value of `key`, unless it is `kind/name` with a known kind.
 pub fn require_object(table: &Table<'_>, key: &str, reference: &str) {
     let parts = reference.split_once('/');
     let is_one =
@@ -28,7 +28,7 @@ pub fn require_object(table: &Table<'_>, key: &str, reference: &str) {
         table.error(
             key,
             "lab::object",
-            &format!("`{reference}` names no object"),
+            &format!("`{reference}` is not an object reference"),
             "expected kind/name, as in deploy/web",
         );
         return;
@@ -39,17 +39,17 @@ pub fn require_object(table: &Table<'_>, key: &str, reference: &str) {
         table.error(
             key,
             "lab::kind",
-            &format!("`{kind}` is no kind that the API server knows"),
+            &format!("`{kind}` is not a known kind"),
             &did_you_mean(
                 kind,
                 &known,
-                "expected one of `kubectl api-resources`, as in deploy/web",
+                "expected a name from `kubectl api-resources`, as in deploy/web",
             ),
         );
     }
 }
 
-/// Reports a condition that is a misspelt one of a built-in kind; others may have more.
+/// Reports a likely typo of a built-in condition. Other names pass, as any kind can add its own.
 pub(crate) fn require_condition(table: &Table<'_>, condition: &str) {
     let name = condition.split('=').next().unwrap_or_default();
     if CONDITIONS
@@ -62,7 +62,7 @@ pub(crate) fn require_condition(table: &Table<'_>, condition: &str) {
         table.error(
             "condition",
             "lab::condition",
-            &format!("nothing has the condition `{name}`"),
+            &format!("unknown condition `{name}`"),
             &format!("did you mean `{near}`?"),
         );
     }

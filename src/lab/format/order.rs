@@ -1,5 +1,5 @@
-//! The order in which labs are best done, in groups: a file `order.toml` beside the labs'
-//! folders. `kubedrill list` shows the labs so, and a lab that is solved names the next.
+//! `order.toml`, next to the labs' directories: the recommended order of the labs, in groups. It is
+//! used by `kubedrill list` and to suggest the next lab.
 
 use std::{collections::BTreeMap, io, path::Path};
 
@@ -11,7 +11,7 @@ use crate::{diagnostic::LoadError, read::Document, schema, standard};
 /// The file's name.
 pub const FILE: &str = "order.toml";
 
-/// The groups, easier ones first; empty where there is no file.
+/// The groups, easiest first. Empty if there is no file.
 #[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
 pub struct Order {
     #[serde(default, rename = "group")]
@@ -29,10 +29,10 @@ pub struct Group {
 }
 
 impl Order {
-    /// The labs of `shelf` in their order.
+    /// Loads the order of the labs in the directory `shelf`.
     ///
     /// # Errors
-    /// Every mistake in the file at once, or that it can't be read.
+    /// The file can't be read, or has errors. All of them are returned.
     pub fn load(shelf: &Path) -> Result<Self, LoadError> {
         let path = shelf.join(FILE);
         let text = match standard::read(&path) {

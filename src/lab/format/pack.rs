@@ -1,5 +1,5 @@
-//! Exam packs: labs under one clock, each with its weight. A pack is a file
-//! `packs/NAME.toml` beside its labs' folders.
+//! Exam packs: weighted labs with one time limit. A pack is a file `packs/NAME.toml` next to the
+//! labs' directories.
 
 use std::{
     collections::BTreeMap,
@@ -20,7 +20,7 @@ use crate::{
     table::Table,
 };
 
-/// The domains of the official curriculum of the CKA.
+/// The domains of the official CKA curriculum.
 pub const DOMAINS: [&str; 5] = [
     "troubleshooting",
     "cluster-architecture",
@@ -29,7 +29,7 @@ pub const DOMAINS: [&str; 5] = [
     "storage",
 ];
 
-/// The topics of the domains, in their order: what the curriculum lists below each, shortened.
+/// The curriculum's topics, shortened, in the order of [`DOMAINS`].
 const TOPICS: [&[&str]; 5] = [
     &["nodes", "components", "monitoring", "logs", "services"],
     &[
@@ -60,8 +60,7 @@ const TOPICS: [&[&str]; 5] = [
     &["storage-classes", "volumes", "persistent-volumes"],
 ];
 
-/// What is to be said of a competency (`domain/topic`) that the CKA's curriculum has not; `None`
-/// if it has it.
+/// A warning if `competency` (`domain/topic`) is not in the CKA curriculum.
 pub fn misnamed(competency: &str) -> Option<String> {
     let (domain, topic) = competency.split_once('/').unwrap_or((competency, ""));
     let Some(at) = DOMAINS.iter().position(|known| *known == domain) else {
@@ -255,5 +254,5 @@ fn lab_names(shelf: &Path) -> Vec<String> {
         .collect()
 }
 
-/// Values of labs' variables by lab and name.
+/// Explicitly set variables, by lab and name.
 pub type Given = BTreeMap<String, BTreeMap<String, String>>;

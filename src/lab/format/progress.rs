@@ -1,10 +1,9 @@
-//! The best results of labs and exams. They are kept apart from the runs, so that they outlive
-//! those.
+//! The best results of labs and exams. They are stored separately, so they outlive sessions.
 //!
 //! ```text
 //! <home>/progress/
-//!   lock               held by who writes
-//!   labs/<name>.json   what is below in [`Best`]
+//!   lock               held while writing
+//!   labs/<name>.json   a `Best`
 //!   exams/<name>.json
 //! ```
 
@@ -19,24 +18,24 @@ use serde::{Deserialize, Serialize};
 
 use crate::keep;
 
-/// The best that a lab or an exam came to.
+/// The best result of a lab or an exam.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Best {
-    /// All points there were; 100 in an exam.
+    /// The maximum score; 100 for an exam.
     pub points: u32,
     /// Hundredths of a point that were earned in the best run.
     pub earned_hundredths: u32,
-    /// Whether any run solved every task, hints or not; an exam, whether any was passed.
+    /// Whether any run solved every task (with or without hints), or passed the exam.
     pub solved: bool,
     /// When the best run was graded: RFC 3339, UTC.
     pub at: String,
 }
 
 impl Best {
-    /// What is true of both results: the larger share of the points, and whether either is solved.
+    /// Merges two results: the higher percentage, solved if either was.
     fn with(self, other: Self) -> Self {
         let solved = self.solved || other.solved;
-        // The lab may have had other points then.
+        // The lab's total may have changed between runs.
         let share = |one: &Self, all: &Self| {
             u64::from(one.earned_hundredths) * u64::from(all.points.max(1))
         };
@@ -48,7 +47,7 @@ impl Best {
     }
 }
 
-/// What results are of.
+/// Whether a result belongs to a lab or an exam.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
     Lab,
@@ -71,10 +70,10 @@ fn read(path: &Path) -> Option<Best> {
     serde_json::from_slice(&fs::read(path).ok()?).ok()
 }
 
-/// Keeps a result if it is better than what is known. Several programs may do so at once.
+/// Saves a result if it improves on the stored one. Safe to call from several processes.
 ///
 /// # Errors
-/// It can't be written; what was known stays.
+/// The file can't be written. The stored result is unchanged.
 pub fn keep(home: &Path, kind: Kind, name: &str, result: Best) -> io::Result<()> {
     let path = file(home, kind, name);
     fs::create_dir_all(shelf(home, kind))?;
@@ -83,7 +82,7 @@ pub fn keep(home: &Path, kind: Kind, name: &str, result: Best) -> io::Result<()>
         .truncate(false)
         .write(true)
         .open(home.join("progress/lock"))?;
-    // The system lets go of it when the file is closed, however this ends.
+    // The lock is released when the file is closed, even after a crash.
     lock.lock()?;
     let known = read(&path);
     let best = match known.clone() {
@@ -101,7 +100,7 @@ pub fn best(home: &Path, kind: Kind, name: &str) -> Option<Best> {
     read(&file(home, kind, name))
 }
 
-/// The best results of all, by name. What can't be read is left out.
+/// All best results by name, skipping unreadable files.
 pub fn all(home: &Path, kind: Kind) -> BTreeMap<String, Best> {
     let entries = fs::read_dir(shelf(home, kind))
         .into_iter()

@@ -1,8 +1,8 @@
-//! A lab that was started: its folder, what is known of it, and who owns it.
+//! A session is a started lab: its directory, saved state and lock.
 //!
 //! ```text
 //! <home>/sessions/<name>/
-//!   session.json   what is below in [`Record`]
+//!   session.json   a `Record`
 //!   lock           held by the kubedrill that runs the lab
 //!   fabric/        the nodes' trees; owned by the sandbox
 //!   lab/           bound into every node: the socket behind `check`, `task`, `hint`
@@ -22,47 +22,46 @@ use serde::{Deserialize, Serialize};
 
 use crate::keep;
 
-/// Foreign binaries in the place of ours, and where they lie on the host.
+/// Programs from the host that replace the built-in ones.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Engine {
-    /// `etcd`, `kubectl`, `kube-apiserver`… to a path.
+    /// Maps a name such as `etcd` or `kubectl` to a path on the host.
     pub binaries: BTreeMap<String, PathBuf>,
 }
 
-/// What a session remembers.
+/// The saved state of a session.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Record {
-    /// Folder of the lab.
+    /// The lab's directory.
     pub lab_dir: PathBuf,
     pub lab: String,
     pub title: String,
     pub seed: u64,
-    /// Values of variables that were given instead of drawn.
+    /// The variables that were set explicitly instead of drawn.
     #[serde(default)]
     pub given: BTreeMap<String, String>,
     /// RFC 3339, UTC.
     pub started_at: String,
     pub engine: Engine,
-    /// Whether the setup came to its end; a session without it begins again.
+    /// Whether the setup finished. If not, the session starts over.
     pub ready: bool,
-    /// The tasks that are asked; an exam may ask some of a lab's only.
+    /// The included tasks. An exam may include only some of a lab's tasks.
     #[serde(default)]
     pub tasks: Vec<String>,
     /// How many hints of each task were taken.
     pub hints: BTreeMap<String, usize>,
-    /// What it came to when it was graded last; absent before that.
+    /// The latest grade, if any.
     #[serde(default)]
     pub grade: Option<Grade>,
-    /// Seconds that the learner has been in the lab, breaks aside.
+    /// Time spent in the lab, excluding breaks.
     #[serde(default)]
     pub worked_seconds: u64,
-    /// The tasks that were solved when the lab was graded last, with the `worked_seconds` at
-    /// which that was seen first.
+    /// The tasks solved at the latest grading, each with `worked_seconds` when it first passed.
     #[serde(default)]
     pub solved_after: BTreeMap<String, u64>,
 }
 
-/// What is remembered of a grade.
+/// The saved summary of a grade.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Grade {
     pub points: u32,
@@ -81,12 +80,12 @@ pub enum Error {
         source: io::Error,
     },
     #[error(
-        "could not make {}: {source}; labs are kept in a folder that you can write to, and \
-         KUBEDRILL_HOME says which", path.display()
+        "could not create {}: {source}; labs need a writable directory, so \
+         set KUBEDRILL_HOME to one", path.display()
     )]
     NotMade { path: PathBuf, source: io::Error },
     #[error(
-        "labs are kept in {}, which this user can't read: name another folder with KUBEDRILL_HOME",
+        "labs are kept in {}, which this user can't read: set KUBEDRILL_HOME to another directory",
         home.display()
     )]
     Closed { home: PathBuf },
@@ -98,13 +97,13 @@ pub enum Error {
     #[error("the lab `{0}` has not been started")]
     Missing(String),
     #[error(
-        "the lab `{0}` runs already; `kubedrill shell --lab {0}` opens a shell in it, \
+        "the lab `{0}` is already running; `kubedrill shell --lab {0}` opens a shell in it, \
          `kubedrill check {0}` grades it, `kubedrill stop {0}` removes it"
     )]
     Busy(String),
     #[error("neither KUBEDRILL_HOME nor HOME is set; set one of them")]
     NoHome,
-    #[error("could not find out where KUBEDRILL_HOME is: {0}")]
+    #[error("could not resolve KUBEDRILL_HOME: {0}")]
     Home(io::Error),
 }
 
@@ -118,14 +117,14 @@ fn io_error(what: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Error 
     move |source| Error::Io { what, path, source }
 }
 
-/// A session's folder.
+/// A session's directory.
 #[derive(Debug, Clone)]
 pub struct Session {
     pub name: String,
     dir: PathBuf,
 }
 
-/// Held while a kubedrill runs the session; the system lets go of it when that ends.
+/// Held by the process that runs the session, and released when it exits.
 #[derive(Debug)]
 pub struct Lock(#[allow(dead_code)] fs::File);
 
@@ -142,7 +141,7 @@ pub fn home(is_root: bool) -> Result<PathBuf, Error> {
             .map(PathBuf::from)
     };
     if let Some(home) = var("KUBEDRILL_HOME") {
-        // The nodes' programs are started in other folders than this.
+        // The nodes' programs run in other working directories.
         return std::path::absolute(home).map_err(Error::Home);
     }
     if is_root {
@@ -166,7 +165,7 @@ impl Session {
     /// All sessions below `home`, by name.
     ///
     /// # Errors
-    /// The folder can't be read; that it is absent means that there are none.
+    /// The directory exists but can't be read.
     pub fn all(home: &Path) -> Result<Vec<Self>, Error> {
         let dir = home.join("sessions");
         let entries = match fs::read_dir(&dir) {
@@ -189,17 +188,17 @@ impl Session {
         Ok(names.iter().map(|name| Self::at(home, name)).collect())
     }
 
-    /// Makes the folders of a new session.
+    /// Creates the directories and the record of a new session.
     ///
     /// # Errors
-    /// A folder can't be made.
+    /// They can't be written.
     pub fn create(&self, record: &Record) -> Result<(), Error> {
         for dir in [&self.dir, &self.lab_dir(), &self.grader_dir()] {
             fs::create_dir_all(dir).map_err(not_made(dir))?;
         }
         let grader = self.grader_dir();
         fs::set_permissions(&grader, fs::Permissions::from_mode(0o700))
-            .map_err(io_error("close", &grader))?;
+            .map_err(io_error("restrict access to", &grader))?;
         self.save(record)
     }
 
@@ -207,12 +206,12 @@ impl Session {
         &self.dir
     }
 
-    /// The nodes' trees.
+    /// The nodes' file systems.
     pub fn fabric_dir(&self) -> PathBuf {
         self.dir.join("fabric")
     }
 
-    /// Bound into every node.
+    /// Bind-mounted into every node.
     pub fn lab_dir(&self) -> PathBuf {
         self.dir.join("lab")
     }
@@ -222,7 +221,7 @@ impl Session {
         self.lab_dir().join("lab.sock")
     }
 
-    /// Seen by no node.
+    /// The grader's files, which no node can see.
     pub fn grader_dir(&self) -> PathBuf {
         self.dir.join("grader")
     }
@@ -235,7 +234,7 @@ impl Session {
         self.record_path().exists()
     }
 
-    /// What is known of the session.
+    /// Loads the session's record.
     ///
     /// # Errors
     /// There is none, or its record is damaged.
@@ -251,7 +250,7 @@ impl Session {
         serde_json::from_slice(&text).map_err(|source| Error::Damaged { path, source })
     }
 
-    /// Replaces what is known of the session, whole or not at all.
+    /// Replaces the session's record atomically.
     ///
     /// # Errors
     /// The file can't be written.
@@ -264,7 +263,7 @@ impl Session {
         keep::replace(&path, &text).map_err(io_error("write", &path))
     }
 
-    /// Takes the session for this process.
+    /// Locks the session for this process.
     ///
     /// # Errors
     /// [`Error::Busy`] if another process has it.
@@ -284,16 +283,16 @@ impl Session {
         }
     }
 
-    /// Whether a kubedrill runs it now.
+    /// Whether a process is running the session.
     pub fn is_running(&self) -> bool {
         self.dir.exists() && matches!(self.lock(), Err(Error::Busy(_)))
     }
 }
 
-/// A seed for a run that asked for none.
+/// A random seed, for runs that don't specify one.
 ///
 /// # Errors
-/// The system gives no randomness.
+/// The system's random number generator failed.
 pub fn random_seed() -> io::Result<u64> {
     let mut bytes = [0; 4];
     getrandom::fill(&mut bytes).map_err(|error| io::Error::other(error.to_string()))?;

@@ -1,5 +1,5 @@
-//! The standard labs, which are inside the program. They are read like files whose paths
-//! begin with [`SHELF`]; every other path is one of the file system.
+//! The standard labs, which are embedded in the program. Paths that start with [`SHELF`] refer to
+//! them; all other paths refer to the file system.
 
 use std::{
     fs, io,
@@ -7,15 +7,15 @@ use std::{
     sync::OnceLock,
 };
 
-/// Where the standard labs are. No folder of a file system is meant.
+/// The virtual directory of the standard labs.
 pub const SHELF: &str = "standard-labs:";
 
-/// Paths below [`SHELF`], sorted, and what is in these files.
+/// Sorted paths, relative to [`SHELF`], with the files' contents.
 pub type Files = &'static [(&'static str, &'static str)];
 
 static FILES: OnceLock<Files> = OnceLock::new();
 
-/// Says which labs are inside this program; only the first call counts.
+/// Registers the embedded labs. Only the first call has an effect.
 pub fn provide(files: Files) {
     let _ = FILES.set(files);
 }
@@ -24,12 +24,12 @@ fn all() -> Files {
     FILES.get().copied().unwrap_or_default()
 }
 
-/// Whether `path` leads to the standard labs, and not to the file system.
+/// Whether `path` refers to the standard labs.
 pub fn holds(path: &Path) -> bool {
     path.starts_with(SHELF)
 }
 
-/// What is in a file.
+/// Reads a file.
 ///
 /// # Errors
 /// There is no such file, or it can't be read.
@@ -49,7 +49,7 @@ pub(crate) fn read_unix(path: &Path) -> io::Result<String> {
     Ok(read(path)?.replace("\r\n", "\n"))
 }
 
-/// Whether `path` is a file, and not a folder.
+/// Whether `path` is a file.
 pub fn is_file(path: &Path) -> bool {
     match path.strip_prefix(SHELF) {
         Ok(below) => all().iter().any(|(name, _)| Path::new(name) == below),
@@ -57,7 +57,7 @@ pub fn is_file(path: &Path) -> bool {
     }
 }
 
-/// Whether `path` is a folder.
+/// Whether `path` is a directory.
 pub fn is_dir(path: &Path) -> bool {
     match path.strip_prefix(SHELF) {
         Ok(below) => all()
@@ -67,7 +67,7 @@ pub fn is_dir(path: &Path) -> bool {
     }
 }
 
-/// What is in the folder `dir`, by name; nothing if it can't be read.
+/// The entries of `dir`, sorted by name. Empty if it can't be read.
 pub fn entries(dir: &Path) -> Vec<PathBuf> {
     let mut found: Vec<PathBuf> = match dir.strip_prefix(SHELF) {
         Ok(below) => all()

@@ -1,8 +1,8 @@
-//! Says in plain words what keeps a file from being TOML.
+//! Explains common TOML syntax errors in plain words.
 
 use std::ops::Range;
 
-/// What is wrong at `span` of `text`, and what was expected there; `message` is the parser's.
+/// Returns the message and label for the parser's error `message` at `span`.
 pub fn explain(text: &str, span: &Range<usize>, message: &str) -> (String, String) {
     let plain = |what: &str, expected: String| (what.to_owned(), expected);
     let at = span.start.min(text.len());
@@ -12,8 +12,8 @@ pub fn explain(text: &str, span: &Range<usize>, message: &str) -> (String, Strin
     let line = line.lines().next().unwrap_or_default().trim();
     if message == "duplicate key" {
         return plain(
-            "the same key stands twice in one table",
-            "expected it once; another task, check or hint begins with a table of its own".into(),
+            "duplicate key in this table",
+            "expected each key once; every task, check or hint needs its own table".into(),
         );
     }
     if let Some((open, close)) = brackets(line) {
@@ -26,7 +26,7 @@ pub fn explain(text: &str, span: &Range<usize>, message: &str) -> (String, Strin
         let (key, value) = (key.trim(), value.trim());
         if is_bare_text(value) {
             return plain(
-                "a text needs quotes",
+                "a string needs quotes",
                 format!("expected {key} = \"{value}\""),
             );
         }
@@ -41,14 +41,14 @@ pub fn explain(text: &str, span: &Range<usize>, message: &str) -> (String, Strin
             value.to_owned()
         };
         return plain(
-            "a key is followed by `=`, not by a colon",
+            "a key must be followed by `=`, not by a colon",
             format!("expected {} = {value}", key.trim()),
         );
     }
-    plain("this is not TOML", message.to_owned())
+    plain("invalid TOML", message.to_owned())
 }
 
-/// The brackets that open and close a table's name, if their numbers differ.
+/// The numbers of opening and closing brackets in a table header, if they differ.
 fn brackets(line: &str) -> Option<(usize, usize)> {
     let is_name = line.starts_with('[') && !line.contains(['=', '"', ',']);
     let open = line.chars().take_while(|letter| *letter == '[').count();
@@ -60,7 +60,7 @@ fn brackets(line: &str) -> Option<(usize, usize)> {
     (is_name && open != close).then_some((open, close))
 }
 
-/// Whether a value is neither in quotes nor anything else that stands without them.
+/// Whether a value looks like a string without quotes.
 fn is_bare_text(value: &str) -> bool {
     let first = value.chars().next();
     let is_word = matches!(value, "true" | "false" | "inf" | "nan");
@@ -70,7 +70,7 @@ fn is_bare_text(value: &str) -> bool {
             .is_some_and(|first| first.is_alphabetic() || matches!(first, '/' | '.' | '$' | '`'))
 }
 
-/// Whether a text on one line begins with a quote and does not end with one.
+/// Whether a single-line string lacks its closing quote.
 fn is_left_open(value: &str) -> bool {
     value.starts_with('"') && !value.starts_with("\"\"\"") && value.matches('"').count() == 1
 }

@@ -1,7 +1,7 @@
-//! Draws the values that differ per run.
+//! `[vars]`: values that differ from run to run.
 //!
-//! A value depends on the seed, the lab and its own name alone, so that adding a
-//! variable leaves the others as they were.
+//! A value depends only on the seed, the lab and its own name, so adding a variable doesn't change
+//! the others.
 
 use std::collections::BTreeMap;
 

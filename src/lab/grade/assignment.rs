@@ -1,4 +1,4 @@
-//! What the process that looks is told, and what it answers.
+//! The messages between kubedrill and its grader process.
 
 use std::{collections::BTreeMap, net::Ipv4Addr, path::PathBuf};
 
@@ -10,56 +10,56 @@ use crate::{run::Ran, verdict::Outcome};
 /// PEM texts by name: `etcd-ca.crt`, `api-client.key`…
 pub type Certificates = BTreeMap<String, String>;
 
-/// What was true when the learner was let in.
+/// The lab's initial state, recorded after the setup and before the faults.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Facts {
     /// 0 if no member ran.
     pub etcd_cluster_id: u64,
-    /// By the member's name, which is that of its node.
+    /// By member name, which is also the node's name.
     pub etcd_member_ids: BTreeMap<String, u64>,
-    /// Name of the member that led; empty if none did.
+    /// The leader's name; empty if there was none.
     #[serde(default)]
     pub leader: String,
     /// Raft's term; 0 if no member ran.
     #[serde(default)]
     pub raft_term: u64,
     pub revision: i64,
-    /// UID of the namespace kube-system: the one name of a cluster that nobody chose.
-    /// Empty in a lab of etcd alone.
+    /// The UID of the namespace kube-system, which identifies the cluster. Empty in an etcd-only
+    /// lab.
     pub kube_system_uid: String,
     /// The static Pods' manifests before the lab's faults, by place: `node:path`.
     #[serde(default)]
     pub manifests: BTreeMap<String, serde_json::Value>,
 }
 
-/// Work for the process that looks.
+/// The input of the grader process.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Assignment {
-    /// The fabric's folder.
+    /// The fabric's directory.
     pub fabric_dir: PathBuf,
-    /// The grader's certificates by file name, PEM. The process that looks may be another
-    /// user to the host, and could not read the files.
+    /// The grader's certificates. They are passed along because the process may run as a host user
+    /// who can't read the files.
     pub certificates: Certificates,
     pub addresses: BTreeMap<String, Ipv4Addr>,
-    /// The node that runs the first control plane; `None` in a lab of etcd alone.
+    /// The first control plane; `None` in an etcd-only lab.
     pub control_plane: Option<String>,
     /// The nodes whose etcd members the lab started with.
     pub members: Vec<String>,
-    /// Absent while they are being recorded.
+    /// `None` asks the process to record them.
     pub facts: Option<Facts>,
     pub checks: Vec<Check>,
-    /// What was run on the nodes for them, in their order.
+    /// The result of each check's command, if it has one, in the order of `checks`.
     pub ran: Vec<Option<Ran>>,
 }
 
-/// What it answers.
+/// A line of the grader process's output.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Answer {
     Facts(Facts),
     /// One for each check, in order.
     Outcomes(Vec<Outcome>),
-    /// The grader's own trouble with everything at once.
+    /// The grader itself failed.
     Trouble(String),
-    /// Not the end yet: the check of this number is being looked at.
+    /// Progress: the check with this index is running.
     Looking(usize),
 }

@@ -1,4 +1,4 @@
-//! Sends a process to look, and makes a report of what it answers.
+//! Starts the grader process and builds a report from its results.
 
 use std::{
     collections::BTreeMap,
@@ -17,17 +17,17 @@ use crate::{
     verdict::{CheckReport, Outcome, Report, TaskReport},
 };
 
-/// The first word that makes kubedrill the process that looks.
+/// The argument that makes kubedrill run as the grader process.
 pub const APPLET: &str = "grade-inside";
 
-/// Why there is no report at all.
+/// Why a lab could not be graded.
 #[derive(Debug, thiserror::Error)]
 pub enum GradeError {
-    #[error("could not look into the lab: {0}")]
+    #[error("could not access the lab: {0}")]
     Sandbox(#[from] sandbox::Error),
-    #[error("could not send a process to look: {0}")]
+    #[error("could not start the grader: {0}")]
     Process(#[from] io::Error),
-    #[error("could not look: {0}")]
+    #[error("could not check: {0}")]
     Trouble(String),
 }
 
@@ -35,16 +35,16 @@ pub enum GradeError {
 #[derive(Debug, Clone)]
 pub struct Scene {
     pub addresses: BTreeMap<String, Ipv4Addr>,
-    /// The first control plane; `None` in a lab of etcd alone.
+    /// The first control plane; `None` in an etcd-only lab.
     pub control_plane: Option<String>,
-    /// The nodes on which a member of etcd runs when the lab starts; empty means none.
+    /// The nodes that run an etcd member when the lab starts. May be empty.
     pub members: Vec<String>,
 }
 
-/// Records what is true now, before the learner is let in.
+/// Records the initial state, before the lab opens.
 ///
 /// # Errors
-/// etcd or the API can't be asked.
+/// etcd or the API server is unreachable.
 pub fn record_facts(
     fabric: &Fabric,
     session: &Session,
@@ -53,15 +53,17 @@ pub fn record_facts(
     match send(fabric, session, scene, None, Vec::new(), &|_| ())? {
         Answer::Facts(facts) => Ok(facts),
         Answer::Trouble(reason) => Err(GradeError::Trouble(reason)),
-        _ => Err(GradeError::Trouble("outcomes came instead of facts".into())),
+        _ => Err(GradeError::Trouble(
+            "the grader recorded no initial state".into(),
+        )),
     }
 }
 
-/// Grades the lab as it is now. `hint_cost_percent` is what each task's hints cost; `looking`
-/// is told the name of each check when it is looked at.
+/// Grades the lab's current state. `hint_cost_percent` is the cost of the hints taken, by task.
+/// `looking` is called with the name of each check as it starts.
 ///
 /// # Errors
-/// No process could be sent to look. Checks that could not look are in the report.
+/// The grader process failed. Individual checks that could not be made are in the report.
 pub fn grade(
     fabric: &Fabric,
     session: &Session,
@@ -80,9 +82,9 @@ pub fn grade(
     let mut outcomes = match send(fabric, session, scene, facts, checks, looking)? {
         Answer::Outcomes(outcomes) => outcomes.into_iter(),
         Answer::Trouble(reason) => return Err(GradeError::Trouble(reason)),
-        _ => return Err(GradeError::Trouble("no outcomes came".into())),
+        _ => return Err(GradeError::Trouble("the grader returned no results".into())),
     };
-    let missing = || Outcome::could_not_look("the grader", "it gave no answer for this check");
+    let missing = || Outcome::could_not_look("the grader", "it returned no result for this check");
     let tasks: Vec<TaskReport> = lab
         .tasks
         .iter()
@@ -102,7 +104,7 @@ pub fn grade(
     Ok(report(lab, tasks))
 }
 
-/// The grade of a run that went over a limit so that its nodes had to be ended.
+/// The report for a run whose nodes were stopped because it exceeded a limit.
 pub fn lost(lab: &Lab, limit: &str) -> Report {
     let outcome = Outcome::failed("the nodes", limit, "a run within its limits");
     let tasks = lab
@@ -118,7 +120,7 @@ pub fn lost(lab: &Lab, limit: &str) -> Report {
         })
         .collect();
     Report {
-        remark: format!("{limit}; the nodes were ended"),
+        remark: format!("{limit}; the nodes were stopped"),
         ..report(lab, tasks)
     }
 }
@@ -166,8 +168,7 @@ fn send(
             .collect(),
         checks,
     };
-    // By this name the kernel finds the program that runs, even when a new build has
-    // taken its path meanwhile.
+    // This path works even if a new build has replaced the executable.
     let mut command = Command::new("/proc/self/exe");
     command.arg(APPLET);
     let mut child = fabric
@@ -178,14 +179,14 @@ fn send(
         .spawn()?;
     let text = serde_json::to_vec(&assignment).map_err(io::Error::other)?;
     if let Some(mut stdin) = child.stdin.take() {
-        // A process that died early closes the pipe; its words come below.
+        // If the process died early, its error output is reported below.
         let _ = stdin.write_all(&text);
     }
     let words = run::drain(child.stderr.take());
     let mut answer = None;
     if let Some(stdout) = child.stdout.take() {
         for line in BufReader::new(stdout).lines() {
-            // One that can't be read is the end of what it says.
+            // Treat a read error as the end of the output.
             let Ok(line) = line else { break };
             match serde_json::from_str(&line) {
                 Ok(Answer::Looking(at)) => {
@@ -201,6 +202,6 @@ fn send(
     answer.ok_or_else(|| {
         let words = words.join().unwrap_or_default();
         let words = words.trim();
-        GradeError::Trouble(format!("the grader ended with {status}: {words}"))
+        GradeError::Trouble(format!("the grader exited with {status}: {words}"))
     })
 }

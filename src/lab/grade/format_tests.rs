@@ -1,4 +1,4 @@
-//! The format and its mistakes.
+//! Tests of the complete lab format, probes included, and of its error messages.
 
 use std::{collections::BTreeMap, path::Path};
 
@@ -242,7 +242,7 @@ fn mistakes_are_explained_in_plain_words() {
         (
             "\"A lab\"",
             "A lab",
-            "a text needs quotes: expected title = \"A lab\"",
+            "a string needs quotes: expected title = \"A lab\"",
         ),
         (
             "\"A lab\"",
@@ -262,7 +262,7 @@ fn mistakes_are_explained_in_plain_words() {
         (
             "id = \"one\"",
             "id = \"one\"\nid = \"one\"",
-            "the same key stands twice",
+            "duplicate key",
         ),
         // Brackets and lists.
         (
@@ -294,14 +294,14 @@ fn mistakes_are_explained_in_plain_words() {
         (
             object,
             "object = \"deploi/x\"",
-            "no kind that the API server knows: did you mean `deploy`?",
+            "not a known kind: did you mean `deploy`?",
         ),
-        (object, "object = \"/x\"", "`/x` names no object"),
+        (object, "object = \"/x\"", "`/x` is not an object reference"),
         (object, &beside("ready = \"3\""), "expected \"3/3\""),
         (
             object,
             "object = \"configmap/x\"\nready = \"1/1\"",
-            "a ConfigMap is never more or less ready",
+            "a ConfigMap has no ready count",
         ),
         (
             object,

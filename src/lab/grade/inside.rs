@@ -18,12 +18,12 @@ use crate::{
     probes,
 };
 
-/// The internal applet that looks: an [`Assignment`] comes on standard input, [`Answer`]s go
-/// to standard output, a line each, all as JSON.
+/// The entry point: reads an [`Assignment`] from standard input and writes [`Answer`]s to standard
+/// output, as lines of JSON.
 pub fn inside(_: Vec<OsString>) -> ExitCode {
     let answer = match read_assignment() {
         Ok(assignment) => look(&assignment),
-        Err(error) => Answer::Trouble(format!("the grader got no assignment: {error}")),
+        Err(error) => Answer::Trouble(format!("the grader could not read its input: {error}")),
     };
     match serde_json::to_writer(io::stdout().lock(), &answer) {
         Ok(()) => ExitCode::SUCCESS,
@@ -54,8 +54,7 @@ fn look(assignment: &Assignment) -> Answer {
     }
 }
 
-/// Says which check is being looked at, on a line of its own. Who no longer listens needs
-/// no answer, so trouble with it is none.
+/// Reports which check is running. Write errors only mean that nobody is listening.
 fn tell_looking(check: usize) {
     if let Ok(mut line) = serde_json::to_vec(&Answer::Looking(check)) {
         line.push(b'\n');
@@ -64,7 +63,7 @@ fn tell_looking(check: usize) {
     }
 }
 
-/// What the process that was sent does.
+/// Records the initial state, or runs the checks.
 async fn answer(assignment: &Assignment, fabric: &Fabric) -> Answer {
     let control_plane = assignment
         .control_plane
@@ -111,9 +110,8 @@ async fn answer(assignment: &Assignment, fabric: &Fabric) -> Answer {
     Answer::Outcomes(outcomes)
 }
 
-/// What the members that the lab starts with know; its setup may have taken some down. One may
-/// be behind the others by a moment: who is furthest on of the first one's cluster is believed.
-/// `None` if none runs by design.
+/// The state of the most up-to-date member of the original cluster. Some members may lag, or have
+/// been stopped by the setup. `None` if the lab starts without members.
 async fn furthest_on(assignment: &Assignment, etcd: &Etcd) -> Result<Option<Identity>, String> {
     let (mut furthest, mut trouble) = (None::<Identity>, None);
     for name in &assignment.members {

@@ -1,4 +1,4 @@
-//! A keyspace read from a database file, without asking a member.
+//! Reads etcd's keyspace directly from a database file.
 
 use std::{collections::BTreeMap, fs::File, io, os::unix::fs::FileExt, sync::Arc};
 
@@ -7,8 +7,7 @@ use bytes::Bytes;
 use prost::Message;
 use wire::mvccpb::KeyValue;
 
-/// A file that is only read, at positions, with no lock: the member that writes it
-/// must not be kept waiting by the grader.
+/// A read-only file. It takes no lock, so that the grader never blocks a running member.
 struct ReadOnly(File);
 
 impl Disk for ReadOnly {
@@ -37,21 +36,21 @@ pub enum Change {
     Deleted,
 }
 
-/// The keyspace of a database file, as far as the keys of interest go.
+/// The keyspace of a database file, limited to the keys of interest.
 #[derive(Debug, Default)]
 pub struct Keyspace {
     /// The newest main revision; 1 for an empty keyspace.
     pub revision: i64,
-    /// The revision up to which history was removed; 0 for never.
+    /// The revision of the last compaction; 0 if there was none.
     pub compacted: i64,
-    /// The raft index that the database has seen.
+    /// The last raft index applied to the database.
     pub consistent_index: u64,
     changes: BTreeMap<Bytes, Vec<(i64, Change)>>,
     values: BTreeMap<Bytes, Bytes>,
 }
 
 impl Keyspace {
-    /// The value of a living key of interest.
+    /// The current value of a key of interest; `None` if it doesn't exist.
     pub fn value(&self, key: &str) -> Option<&Bytes> {
         self.values.get(key.as_bytes())
     }
@@ -65,7 +64,7 @@ impl Keyspace {
 /// Opens a database file for reading.
 ///
 /// # Errors
-/// It is no bbolt file or a damaged one.
+/// It is not a valid bbolt file.
 pub fn open(file: File) -> bolt::Result<Db> {
     let options = Options {
         read_only: true,
@@ -78,7 +77,7 @@ pub fn open(file: File) -> bolt::Result<Db> {
 /// depends on the keys of interest alone.
 ///
 /// # Errors
-/// A page can't be read, or a record is no revision.
+/// A page can't be read, or a record is invalid.
 pub fn read(tx: &ReadTx, interest: &[String]) -> Result<Keyspace, String> {
     let mut keyspace = Keyspace {
         revision: 1,
@@ -96,7 +95,7 @@ pub fn read(tx: &ReadTx, interest: &[String]) -> Result<Keyspace, String> {
         }
     }
     let Some(bucket) = tx.bucket(b"key").map_err(|error| error.to_string())? else {
-        return Err("it has no bucket `key`, so it is no database of etcd".into());
+        return Err("it has no bucket `key`, so it is not an etcd database".into());
     };
     let mut cursor = bucket.cursor();
     let mut pair = cursor.first().map_err(|error| error.to_string())?;
@@ -118,7 +117,7 @@ impl Keyspace {
         let main = big_endian(revision).filter(|_| matches!(revision.len(), 17 | 18));
         let Some(main) = main else {
             return Err(format!(
-                "a key of {} bytes in bucket `key` is no revision",
+                "a key of {} bytes in bucket `key` is not a revision",
                 revision.len()
             ));
         };

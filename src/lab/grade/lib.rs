@@ -1,10 +1,9 @@
-//! From probes to evidence to a verdict to a report.
+//! The grader: defines the probes, runs them and turns their outcomes into a report.
 //!
-//! The looking is done by a process of its own inside the lab's network (see
-//! [`inside`]), which reads the nodes' files from outside the nodes. A check that
-//! could not look says so; it never counts as a wrong answer.
+//! Probes run in a separate process in the lab's network (see [`inside()`]), which reads the nodes'
+//! files from outside. A check that could not be made says so, and never counts as failed.
 //!
-//! Never here: changing the cluster.
+//! This crate never changes the cluster.
 #![forbid(unsafe_code)]
 
 pub mod assignment;

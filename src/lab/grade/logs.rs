@@ -1,5 +1,4 @@
-//! The lines that etcd wrote on a node, wherever they were kept: in the logs of its Pod or
-//! in the journal.
+//! Reads etcd's log lines on a node, from Pod logs and the journal.
 
 use std::io::{BufRead, BufReader};
 
@@ -10,17 +9,17 @@ use crate::{
     verdict::Outcome,
 };
 
-/// Where the journal of a node is, and what it was before it grew too long (sandbox's init).
+/// The rotated and the current journal, as the sandbox's init writes them.
 const JOURNALS: [&str; 2] = [
     "/var/log/journal/node.journal.1",
     "/var/log/journal/node.journal",
 ];
 const POD_LOGS: &str = "/var/log/pods";
 
-/// Every line of etcd on the node that contains `mark`, as the JSON that etcd wrote.
+/// All of etcd's JSON log lines on the node that contain `mark`.
 ///
 /// # Errors
-/// A log is there and can't be read, which is no finding.
+/// "Could not check" if a log exists but is unreadable.
 pub fn etcd_lines(node: &Node<'_>, mark: &str) -> Result<Vec<Value>, Outcome> {
     let mut paths: Vec<String> = JOURNALS.map(str::to_owned).to_vec();
     for pod in node.list(POD_LOGS)? {
@@ -45,7 +44,7 @@ pub fn etcd_lines(node: &Node<'_>, mark: &str) -> Result<Vec<Value>, Outcome> {
     Ok(found)
 }
 
-/// What etcd wrote, in whatever a container runtime or the journal wraps it.
+/// Unwraps etcd's line from the container log or journal format.
 fn inner_json(line: &str) -> Option<Value> {
     let json: Value = serde_json::from_str(&line[line.find('{')?..]).ok()?;
     match json["message"].as_str() {

@@ -1,5 +1,5 @@
-//! What a member holds, read from its data directory without asking it: its database,
-//! and on top of it what its log has committed since.
+//! Reads a member's state from its data directory: the database, plus the entries committed to its
+//! log since.
 //!
 //! A member writes its database in batches, some 100 ms behind what it has
 //! acknowledged, and a killed one leaves it there; the log has the rest
@@ -34,15 +34,14 @@ pub struct Member {
     pub cluster_id: u64,
     pub member_id: u64,
     pub keyspace: Keyspace,
-    /// Who is in the cluster, by ID, as far as the database knows.
+    /// The cluster's members by ID, according to the database.
     pub members: BTreeMap<u64, mvcc::Member>,
 }
 
 /// Reads the database `db` with the log in the directory `wal`.
 ///
 /// # Errors
-/// In words: what is wrong with them, or that the member wrote meanwhile; that is told
-/// by trying again.
+/// The files are invalid, or changed while being read. A retry tells the two apart.
 pub fn read(db: File, wal: &Path, interest: &[String]) -> Result<Member, String> {
     let before = newest_transaction(&db)?;
     let copied = db.metadata().map_err(words)?.len() <= COPY_BYTES;
@@ -68,8 +67,7 @@ pub fn read(db: File, wal: &Path, interest: &[String]) -> Result<Member, String>
     })
 }
 
-/// Databases up to this size are copied, which a busy member leaves time for, and looked
-/// at then.
+/// Databases up to this size are copied first, which fits between a busy member's commits.
 const COPY_BYTES: u64 = 256 << 20;
 
 fn copy(db: &File) -> io::Result<File> {
@@ -85,7 +83,7 @@ fn expect_unchanged(db: &File, transaction: u64) -> Result<(), String> {
     if newest_transaction(db)? == transaction {
         return Ok(());
     }
-    Err("its member committed to it meanwhile".into())
+    Err("etcd wrote to it while it was being read".into())
 }
 
 fn words(error: impl std::fmt::Display) -> String {
@@ -111,7 +109,7 @@ fn open(db: File) -> Result<Store, String> {
     Store::open(db, config).map_err(words)
 }
 
-/// Who the log belongs to, and its committed entries after `index`.
+/// The log's metadata, and its committed entries after `index`.
 fn log_after(wal: &Path, index: u64) -> Result<(Metadata, Vec<Entry>), String> {
     let trouble = |error: wal::Error| format!("its log can't be read: {error}");
     let snapshots = wal::valid_snapshot_entries(wal).map_err(trouble)?;
@@ -125,7 +123,7 @@ fn log_after(wal: &Path, index: u64) -> Result<(Metadata, Vec<Entry>), String> {
         entries,
     } = wal::read_all(wal, &from).map_err(trouble)?;
     let metadata = Metadata::decode(metadata)
-        .map_err(|error| format!("its log does not say whose it is: {error}"))?;
+        .map_err(|error| format!("its log has invalid metadata: {error}"))?;
     let committed = entries
         .into_iter()
         .filter(|entry| entry.index > index && entry.index <= hard_state.commit)
@@ -133,8 +131,8 @@ fn log_after(wal: &Path, index: u64) -> Result<(Metadata, Vec<Entry>), String> {
     Ok((metadata, committed))
 }
 
-/// Applies what may change keys. Who is a member is no question of the keyspace, and no
-/// lease ends without an entry that says so.
+/// Applies an entry if it can change keys. Membership changes can't, and leases expire only through
+/// entries of their own.
 fn apply(store: &Store, entry: &Entry) -> Result<(), String> {
     let (index, term) = (entry.index, entry.term);
     let data = entry.data.clone().unwrap_or_default();
@@ -142,8 +140,7 @@ fn apply(store: &Store, entry: &Entry) -> Result<(), String> {
         store.advance(index, term);
         return Ok(());
     }
-    // Without the mark of a request of the v3 API it is one of the v2 API, whose keys
-    // are others.
+    // Anything else is a v2 request, and v2 has a separate keyspace.
     let request = InternalRaftRequest::decode(data).ok();
     let Some(request) = request.filter(|request| request.v2.is_none()) else {
         store.advance(index, term);
@@ -151,7 +148,7 @@ fn apply(store: &Store, entry: &Entry) -> Result<(), String> {
     };
     match store.apply(index, term, &request, 0).response {
         Err(error) if error.is_fatal() => Err(words(error)),
-        // A refused request is no trouble of the log.
+        // A rejected request doesn't mean that the log is damaged.
         Ok(_) | Err(_) => Ok(()),
     }
 }

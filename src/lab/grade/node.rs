@@ -17,10 +17,10 @@ pub struct Node<'a> {
     pub name: &'a str,
 }
 
-/// What opening a socket is answered with.
+/// The error from opening a socket as a file.
 const ENXIO: i32 = 6;
 
-/// What stands at a path.
+/// What exists at a path.
 pub enum Entry {
     Missing,
     /// A regular file.
@@ -30,15 +30,15 @@ pub enum Entry {
 }
 
 impl Node<'_> {
-    /// The words for a path of this node.
+    /// Formats a path for messages, as `node:path`.
     pub fn place(&self, path: &str) -> String {
         format!("{}:{path}", self.name)
     }
 
-    /// What stands at `path`. A link that leads out of the node is missing.
+    /// Opens `path`. A link that leads out of the node counts as missing.
     ///
     /// # Errors
-    /// The grader can't see it, which is no finding.
+    /// "Could not check" if the grader can't access it.
     pub fn entry(&self, path: &str) -> Result<Entry, Outcome> {
         let file = match self.fabric.open_in_node(self.name, Path::new(path)) {
             Ok(file) => file,
@@ -62,7 +62,7 @@ impl Node<'_> {
     /// The names in the directory at `path`, in order; none if there is no directory.
     ///
     /// # Errors
-    /// The grader can't see it, which is no finding.
+    /// "Could not check" if the grader can't access it.
     pub fn list(&self, path: &str) -> Result<Vec<String>, Outcome> {
         let dir = match self.fabric.open_in_node(self.name, Path::new(path)) {
             Ok(dir) => dir,
@@ -82,10 +82,10 @@ impl Node<'_> {
         Ok(names)
     }
 
-    /// The user of the node to whom what stands at `path` belongs; `None` if nothing does.
+    /// The UID of the owner of `path`, as seen on the node; `None` if it doesn't exist.
     ///
     /// # Errors
-    /// The grader can't see it, which is no finding.
+    /// "Could not check" if the grader can't access it.
     pub fn owner(&self, path: &str) -> Result<Option<u32>, Outcome> {
         use std::os::unix::fs::MetadataExt;
         let metadata = match self.fabric.open_in_node(self.name, Path::new(path)) {
@@ -96,12 +96,12 @@ impl Node<'_> {
         let metadata = metadata.map_err(|error| self.blind(path, error.to_string()))?;
         match self.fabric.user_in_node(metadata.uid()) {
             Ok(Some(uid)) => Ok(Some(uid)),
-            Ok(None) => Err(self.blind(path, "it belongs to no user of the lab".into())),
+            Ok(None) => Err(self.blind(path, "its owner is not a user in the lab".into())),
             Err(error) => Err(self.blind(path, error.to_string())),
         }
     }
 
-    /// Whether a symbolic link stands at `path`.
+    /// Whether `path` is a symbolic link.
     pub fn is_link(&self, path: &str) -> bool {
         let path = Path::new(path);
         let (Some(parent), Some(name)) = (path.parent(), path.file_name()) else {
@@ -118,8 +118,8 @@ impl Node<'_> {
     /// The text of a file of at most a mebibyte.
     ///
     /// # Errors
-    /// `Err(Ok(words))`: it is not there, or no such text, in words for "found".
-    /// `Err(Err(outcome))`: the grader can't see it.
+    /// `Err(Ok(found))` describes a missing or unsuitable file. `Err(Err(outcome))` means that the
+    /// grader can't access it.
     pub fn text(&self, path: &str) -> Result<String, Result<String, Outcome>> {
         const LIMIT_BYTES: u64 = 1 << 20;
         match self.entry(path).map_err(Err)? {
@@ -133,7 +133,7 @@ impl Node<'_> {
                 file.take(LIMIT_BYTES)
                     .read_to_end(&mut text)
                     .map_err(|error| Err(self.blind(path, error.to_string())))?;
-                String::from_utf8(text).map_err(|_| Ok("a file that is no text".into()))
+                String::from_utf8(text).map_err(|_| Ok("a binary file".into()))
             }
         }
     }
@@ -151,7 +151,7 @@ fn is_missing(error: &io::Error) -> bool {
     ) || matches!(error.raw_os_error(), Some(40 | 18))
 }
 
-/// `None` for a regular file, else words for what it is.
+/// Describes the file type; `None` for a regular file.
 fn kind(metadata: &Metadata) -> Option<&'static str> {
     use std::os::unix::fs::FileTypeExt;
     let kind = metadata.file_type();

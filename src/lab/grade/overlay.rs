@@ -1,4 +1,4 @@
-//! A file that can be written without being changed: what is written stays in memory.
+//! A copy-on-write view of a file: writes stay in memory.
 
 use std::{
     collections::{HashMap, hash_map::Entry},
@@ -10,11 +10,11 @@ use std::{
 
 use bolt::Disk;
 
-/// What is kept of a write, in bytes; pages of databases are multiples of it.
+/// The unit of copy-on-write. Database page sizes are multiples of it.
 const BLOCK_BYTES: usize = 1024;
 
-/// Reads go to the file, with no lock (the member that writes it must not be kept
-/// waiting by the grader), but for what was written here.
+/// Unmodified blocks are read from the file without a lock, so that the grader never blocks a
+/// running member.
 pub struct Overlay {
     file: File,
     written: Mutex<Written>,
@@ -29,7 +29,7 @@ struct Written {
 
 impl Overlay {
     /// # Errors
-    /// The file's length can't be told.
+    /// The file's metadata can't be read.
     pub fn new(file: File) -> io::Result<Self> {
         let length = file.metadata()?.len();
         let written = Written {

@@ -1,5 +1,4 @@
-//! What the labs of an exam pack come to together: each earns its weight in proportion to
-//! the points of its tasks.
+//! Grades an exam: each lab earns its weight in proportion to the points scored in it.
 
 use lab_format::Pack;
 use schemars::JsonSchema;
@@ -13,14 +12,14 @@ pub struct Paper {
     /// The pack's id.
     pub pack: String,
     pub title: String,
-    /// What the labs' values were drawn from.
+    /// The seed that the labs' variables were drawn from.
     pub seed: u64,
-    /// The clock.
+    /// The time limit.
     pub minutes: u32,
     pub used_seconds: u64,
-    /// Percent that pass.
+    /// The percentage needed to pass.
     pub pass_percent: u32,
-    /// Hundredths of a percent that were earned.
+    /// The score, in hundredths of a percent of the exam.
     pub earned_hundredths: u32,
     pub passed: bool,
     pub items: Vec<ItemReport>,
@@ -28,27 +27,27 @@ pub struct Paper {
     pub competencies: Vec<CompetencyReport>,
 }
 
-/// A lab of an exam, judged.
+/// The result of one lab in an exam.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct ItemReport {
     pub lab: String,
     pub title: String,
     pub competency: String,
-    /// Percent of the exam.
+    /// Its percentage of the exam.
     pub weight: u32,
-    /// Hundredths of a percent of the exam that were earned.
+    /// The score, in hundredths of a percent of the exam.
     pub earned_hundredths: u32,
-    /// Absent if the lab was never begun.
+    /// Absent if the lab was never started.
     pub report: Option<Report>,
 }
 
-/// What an official competency came to, over all labs that count for it.
+/// The score for a CKA competency, over all labs that count towards it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CompetencyReport {
     pub competency: String,
-    /// Percent of the exam.
+    /// Its percentage of the exam.
     pub weight: u32,
-    /// Hundredths of a percent of the exam that were earned.
+    /// The score, in hundredths of a percent of the exam.
     pub earned_hundredths: u32,
 }
 
@@ -60,7 +59,7 @@ impl CompetencyReport {
 }
 
 impl Paper {
-    /// Judges an exam; `reports` go with the pack's items, absent ones were never begun.
+    /// Grades an exam. `reports` has one entry per item, `None` for a lab that was never started.
     pub fn new(pack: &Pack, seed: u64, used_seconds: u64, reports: Vec<Option<Report>>) -> Self {
         let items: Vec<ItemReport> = pack
             .items
@@ -92,7 +91,7 @@ impl Paper {
         }
     }
 
-    /// Whether something could be neither passed nor failed.
+    /// Whether any task could not be checked.
     pub fn unknown(&self) -> bool {
         self.items
             .iter()

@@ -1,19 +1,18 @@
-//! How long a grader waits for what may be coming up.
+//! Limits how long the grader waits for components that may still be starting.
 
 use std::{
     sync::{Mutex, PoisonError},
     time::{Duration, Instant},
 };
 
-/// What all checks of one look wait in vain, together: who changed a manifest a moment ago is
-/// waited for, and a dead cluster is told soon, however many checks ask for it.
+/// The budget for unsuccessful waits, shared by all checks. It covers a manifest that was just
+/// edited, yet a dead cluster is reported quickly however many checks need it.
 const ALL_CHECKS: Duration = Duration::from_secs(5);
 
-/// Between two looks.
+/// The pause between attempts.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// What is left of the patience. Time that was waited for something that did come costs
-/// none, for a cluster comes up piece after piece.
+/// The remaining budget. Successful waits are free, because a cluster starts piece by piece.
 #[derive(Debug)]
 pub struct Patience(Mutex<Duration>);
 
@@ -24,11 +23,11 @@ impl Default for Patience {
 }
 
 impl Patience {
-    /// Looks again while `look` finds an error that may pass, `at_most` for so long. What no
-    /// waiting changes, `look` gives as a success. It looks once in any case.
+    /// Calls `look` at least once, and retries errors for up to `at_most`. `look` should return
+    /// `Ok` for any result that waiting won't change.
     ///
     /// # Errors
-    /// What the last look found.
+    /// The error of the last attempt.
     pub async fn until<T, E>(
         &self,
         at_most: Duration,

@@ -18,14 +18,13 @@ use crate::{
     verdict::Outcome,
 };
 
-/// The key that every cluster has and whose UID nobody chose.
+/// A key that every cluster has. The object's random UID identifies the cluster.
 pub const KUBE_SYSTEM: &str = "/registry/namespaces/kube-system";
 
-/// How long a component may take to come up again, or a Pod to become ready, before that
-/// counts.
+/// How long to wait for a component to restart, or for a Pod to become ready.
 pub const SETTLE: Duration = Duration::from_secs(3);
 
-/// An outcome either way: `?` ends a probe with what it has found out so far.
+/// The error is an outcome too, so `?` ends a probe early with its finding.
 pub type Result<T = Outcome> = std::result::Result<T, Outcome>;
 
 /// A kind of check. The struct's fields are the keys of `[[task.check]]`, and its doc comments
@@ -53,7 +52,7 @@ pub trait Probe: DeserializeOwned + JsonSchema {
 /// Everything a probe can inspect.
 pub struct Scene<'a> {
     pub node: Node<'a>,
-    /// Every node's.
+    /// The addresses of all nodes.
     pub addresses: &'a BTreeMap<String, Ipv4Addr>,
     pub address: Ipv4Addr,
     /// False in an etcd-only lab.
@@ -61,19 +60,19 @@ pub struct Scene<'a> {
     pub facts: &'a Facts,
     pub etcd: &'a Etcd,
     pub api: &'a Api,
-    /// How long all checks together wait for what may be coming up.
+    /// The waiting budget that all checks share.
     pub patience: &'a Patience,
-    /// The authorities that the lab started with.
+    /// Includes the CAs that the lab started with.
     pub certificates: &'a Certificates,
     /// How the command of this check ended, if it has one.
     pub ran: Option<&'a Ran>,
 }
 
 impl Scene<'_> {
-    /// Who answers at `address`, which is asked again for some seconds if nobody does.
+    /// Identifies the etcd member at `address`, retrying for a few seconds.
     ///
     /// # Errors
-    /// Nobody answers, in words.
+    /// Why it didn't answer.
     pub async fn identity(&self, address: Ipv4Addr) -> std::result::Result<Identity, String> {
         let ask = async || self.etcd.identity(address).await;
         self.patience.until(SETTLE, ask).await
@@ -111,7 +110,7 @@ pub fn stored_uid_is(stored: &[u8], wanted: &str) -> bool {
     }
 }
 
-/// Says which of the keys that must live do not, and the other way round.
+/// Fails unless the keyspace contains all of `holds` and none of `lacks`.
 pub fn keys_are_as_asked(
     place: &str,
     keyspace: &Keyspace,
@@ -128,9 +127,10 @@ pub fn keys_are_as_asked(
         return Ok(());
     }
     let found = format!("{} (revision {})", wrong.join(", "), keyspace.revision);
-    let mut expected = format!("a keyspace that holds {}", holds.join(", "));
-    if !lacks.is_empty() {
-        expected += &format!(" and not {}", lacks.join(", "));
-    }
+    let expected = match (holds.join(", ").as_str(), lacks.join(", ").as_str()) {
+        ("", lacks) => format!("a keyspace without {lacks}"),
+        (holds, "") => format!("a keyspace that contains {holds}"),
+        (holds, lacks) => format!("a keyspace that contains {holds} but not {lacks}"),
+    };
     Err(Outcome::failed(place, found, expected))
 }

@@ -1,4 +1,4 @@
-//! Runs what a check wants to have run on a node, from outside of the lab's network.
+//! Runs a probe's command on a node, from outside the lab's network.
 
 use std::{
     io::Read,
@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 /// How much of a command's output is kept.
 const OUTPUT_BYTES: u64 = 1 << 16;
 
-/// How a command of the grader ended.
+/// The result of a probe's command.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Ran {
     Ended {
@@ -22,13 +22,13 @@ pub enum Ran {
         stdout: String,
         stderr: String,
     },
-    /// It was killed after so many seconds.
+    /// It was killed after this many seconds.
     TooLong(u32),
-    /// It could not be run, which is the grader's own trouble.
+    /// The grader failed to run it.
     Not(String),
 }
 
-/// The exit status with which the sandbox tells of its own trouble.
+/// The exit status for a failure of the sandbox itself.
 const SANDBOX_TROUBLE: i32 = 125;
 
 /// Runs `exec` on a node, and kills it after `seconds`.
@@ -50,7 +50,7 @@ pub fn on_node(fabric: &Fabric, node: &str, exec: &Exec, seconds: u32) -> Ran {
     }
 }
 
-/// Reads the beginning of what comes and throws the rest away, so that nobody waits.
+/// Keeps the start of the output and discards the rest, so that the writer never blocks.
 pub(crate) fn drain(from: Option<impl Read + Send + 'static>) -> thread::JoinHandle<String> {
     thread::spawn(move || {
         let mut text = Vec::new();

@@ -1,4 +1,4 @@
-//! What a check found, and what that makes of a task and of the whole lab.
+//! The outcomes of checks, and the resulting grades of tasks and labs.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -7,31 +7,31 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "verdict", rename_all = "snake_case")]
 pub enum Outcome {
-    /// As asked.
+    /// The check passed.
     Passed {
         /// What was seen, in one sentence.
         found: String,
     },
-    /// Not as asked.
+    /// The check failed.
     Failed {
         /// What was seen.
         found: String,
         /// What should have been there.
         expected: String,
-        /// The file, object or endpoint that was looked at.
+        /// The file, object or endpoint that was checked.
         place: String,
     },
-    /// The grader's own trouble: neither right nor wrong.
+    /// The check could not be made, so it neither passed nor failed.
     CouldNotLook {
-        /// What kept it from looking.
+        /// Why not.
         reason: String,
-        /// What it wanted to look at.
+        /// The file, object or endpoint that should have been checked.
         place: String,
     },
 }
 
-/// Text that may come from a node, with every control character as an escape: whoever is
-/// graded writes neither to the terminal nor to the log of who grades.
+/// Escapes control characters in text from a node, so that a submission can't manipulate the
+/// terminal or log of the person grading it.
 pub fn visible(text: impl Into<String>) -> String {
     let text = text.into();
     if !text.contains(char::is_control) {
@@ -74,7 +74,7 @@ impl Outcome {
     }
 }
 
-/// One check of a task, judged.
+/// A check with its outcome.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CheckReport {
     pub name: String,
@@ -82,7 +82,7 @@ pub struct CheckReport {
     pub outcome: Outcome,
 }
 
-/// One task, judged.
+/// The grade of a task.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct TaskReport {
     pub id: String,
@@ -96,7 +96,7 @@ pub struct TaskReport {
 }
 
 impl TaskReport {
-    /// Judges a task: it is solved when all its checks passed.
+    /// Grades a task. It is solved if all its checks passed.
     pub fn new(id: &str, points: u32, hint_cost_percent: u32, checks: Vec<CheckReport>) -> Self {
         let mut report = Self {
             id: id.to_owned(),
@@ -118,20 +118,20 @@ impl TaskReport {
             .all(|check| matches!(check.outcome, Outcome::Passed { .. }))
     }
 
-    /// Whether a check failed, which settles the task whatever else could not be seen.
+    /// Whether any check failed. This decides the task even if others could not be made.
     pub fn failed(&self) -> bool {
         self.checks
             .iter()
             .any(|check| matches!(check.outcome, Outcome::Failed { .. }))
     }
 
-    /// Whether nothing failed but something could not be looked at.
+    /// Whether no check failed, but at least one could not be made.
     pub fn unknown(&self) -> bool {
         !self.solved() && !self.failed()
     }
 }
 
-/// The whole lab, judged.
+/// The grade of a lab.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Report {
     pub lab: String,
@@ -140,15 +140,13 @@ pub struct Report {
     pub points: u32,
     pub earned_hundredths: u32,
     pub tasks: Vec<TaskReport>,
-    /// What is to be known of the run as a whole, such as a limit that it went over;
-    /// empty for nothing.
+    /// A note on the whole run, such as an exceeded limit. Usually empty.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub remark: String,
 }
 
 impl Report {
-    /// Whether `other` says nothing new to who has read this: the same of whatever did not
-    /// pass, and the same points. How what passed was seen may differ.
+    /// Whether both reports are the same, apart from the details of passed checks.
     pub fn says_as_much(&self, other: &Self) -> bool {
         self.earned_hundredths == other.earned_hundredths
             && self.remark == other.remark
@@ -165,7 +163,7 @@ impl Report {
         self.tasks.iter().all(TaskReport::solved)
     }
 
-    /// Whether some task could be neither passed nor failed.
+    /// Whether any task could not be checked.
     pub fn unknown(&self) -> bool {
         self.tasks.iter().any(TaskReport::unknown)
     }
@@ -180,7 +178,7 @@ impl Report {
     }
 }
 
-/// Points as people write them: `3`, `2.4`.
+/// Formats hundredths of a point: `3`, `2.4`.
 pub fn points(hundredths: u32) -> String {
     let text = format!("{}.{:02}", hundredths / 100, hundredths % 100);
     text.trim_end_matches('0').trim_end_matches('.').to_owned()

@@ -1,4 +1,4 @@
-//! Damage to etcd's own files, where a member that starts comes upon it. Pure.
+//! Corrupts the parts of etcd's files that a member reads at startup. Does no IO.
 
 use std::{io, sync::Arc};
 
@@ -9,11 +9,10 @@ use super::{Contents, FaultError};
 /// The bucket of the keys (etcd 3.5.16, `server/mvcc/buckets/bucket.go`).
 const KEYS: &[u8] = b"key";
 
-/// What is to be written over the file: one page of the keys becomes zeros, or one bit of a
-/// record of the log flips.
+/// A patch that zeroes a page of keys, or flips a bit in a log record.
 ///
 /// # Errors
-/// The file holds nothing that could be damaged.
+/// The file contains nothing to corrupt.
 pub(super) fn of(file: &str, bytes: &[u8]) -> Result<Contents, FaultError> {
     let found = match file.ends_with(".wal") {
         true => record(bytes),
@@ -25,13 +24,13 @@ pub(super) fn of(file: &str, bytes: &[u8]) -> Result<Contents, FaultError> {
     })
 }
 
-/// The last byte of a record is the end of its data, of which the checksum speaks.
+/// A record's last byte is part of its data, so the checksum covers it.
 fn record(segment: &[u8]) -> Result<Contents, String> {
     let records = wal::records(segment);
     let middle = records
         .get(records.len() / 2)
         .filter(|body| !body.is_empty());
-    let body = middle.ok_or("it has no record")?;
+    let body = middle.ok_or("it has no records")?;
     Ok(Contents::Patch {
         offset: body.end as u64 - 1,
         bytes: vec![segment[body.end - 1] ^ 1],
@@ -42,7 +41,7 @@ fn page(database: &[u8]) -> Result<Contents, String> {
     let disk = Arc::new(Copy(database.into()));
     let db = Db::open_with(disk, reading()).map_err(|error| error.to_string())?;
     let way = surgery::locate_in(&db, &[KEYS], b"").map_err(|error| error.to_string())?;
-    let page = way.last().ok_or("its keys fill no page yet")?;
+    let page = way.last().ok_or("its keys don't fill a page yet")?;
     let size = db.page_size();
     Ok(Contents::Patch {
         offset: page * size as u64,
@@ -57,7 +56,7 @@ fn reading() -> Options {
     }
 }
 
-/// A database in memory that nobody writes.
+/// A read-only database in memory.
 struct Copy(Box<[u8]>);
 
 impl Disk for Copy {
@@ -146,7 +145,7 @@ mod tests {
     #[test]
     fn what_holds_nothing_is_not_damaged() {
         let zeros = of("/x/0.wal", &[0; 64]).unwrap_err().to_string();
-        assert_eq!(zeros, "/x/0.wal can't be damaged: it has no record");
+        assert_eq!(zeros, "/x/0.wal can't be damaged: it has no records");
         let text = of("/x/db", b"no database").unwrap_err().to_string();
         assert!(text.starts_with("/x/db can't be damaged: "), "{text}");
     }

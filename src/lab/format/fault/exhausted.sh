@@ -22,6 +22,6 @@ for bytes in 900000 300000 100000 40000 12000 4000 1500; do
 done
 rm -f "$junk"
 etcdctl alarm list | grep -q NOSPACE || {
-  echo "the quota is not used up after 120 MiB, and the last answer is: $said" >&2
+  echo "the quota is not used up after 120 MiB, and the last response was: $said" >&2
   exit 1
 }

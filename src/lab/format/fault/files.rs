@@ -1,4 +1,4 @@
-//! What a fault makes of a node's files. Pure.
+//! Computes how a fault changes a node's files. Does no IO.
 
 use kube_api::certificate::{self, Validity};
 
@@ -6,21 +6,19 @@ use super::{FaultError, FaultKind, damage, relay};
 
 const DAY: i64 = 86_400;
 
-/// What becomes of a file.
+/// A change to a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Contents {
-    /// It is another, with these bytes.
+    /// Replaces the file.
     Whole(Vec<u8>),
-    /// It stays the file that it is, with its owner and length, and has these bytes at the
-    /// offset.
+    /// Overwrites bytes in place, keeping the file's owner and length.
     Patch { offset: u64, bytes: Vec<u8> },
 }
 
-/// What the fault makes of the files that it reads: the new contents of those that it
-/// writes. `now` is in seconds since 1970.
+/// Computes the files that the fault writes from those it reads. `now` is Unix time in seconds.
 ///
 /// # Errors
-/// The files are not what the lab's author thought.
+/// The files are not as the lab file assumes.
 pub fn apply(kind: &FaultKind, read: &[Vec<u8>], now: i64) -> Result<Vec<Contents>, FaultError> {
     let bytes = |at: usize| read.get(at).map_or(&[][..], Vec::as_slice);
     match kind {
@@ -120,8 +118,8 @@ fn utf8<'a>(bytes: &'a [u8], file: &str) -> Result<&'a str, FaultError> {
     std::str::from_utf8(bytes).map_err(|_| FaultError::NoUtf8(file.to_owned()))
 }
 
-/// The bytes with another one where `wanted` begins, in its last place: a letter's other case,
-/// or a digit's neighbour, so that it stays readable, and wrong. `None` if it is not there.
+/// Changes the first byte of the last occurrence of `wanted`, if any. A letter changes case and a
+/// digit changes by one, so the text stays readable.
 fn flipped(bytes: &[u8], wanted: &[u8]) -> Option<Vec<u8>> {
     let length = std::num::NonZero::new(wanted.len())?;
     let mut windows = bytes.windows(length.get());
@@ -230,6 +228,6 @@ mod tests {
         let found = apply(&flipped, &[b"a 42 b 42 c".to_vec()], 0).unwrap();
         assert_eq!(found, whole([b"a 42 b 52 c"]));
         let missing = apply(&flipped, &[b"nothing".to_vec()], 0).unwrap_err();
-        assert_eq!(missing.to_string(), "/x does not hold \"42\"");
+        assert_eq!(missing.to_string(), "/x does not contain \"42\"");
     }
 }

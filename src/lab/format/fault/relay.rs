@@ -1,5 +1,4 @@
-//! Relays that a fault puts before or in the place of something that listens: the texts of
-//! their files. Pure.
+//! Generates the files of a relay that a fault puts in front of a listener, or in its place.
 
 /// Starts a relay on its address.
 pub(super) const SCRIPT: &str = include_str!("relay.sh");
@@ -7,7 +6,7 @@ pub(super) const SCRIPT: &str = include_str!("relay.sh");
 /// Where unit files are.
 const UNITS: &str = "/etc/systemd/system/";
 
-/// What is written for a relay of this name, in the order of the configuration and the unit.
+/// The paths and modes of a relay's configuration and unit file.
 pub(super) fn written(name: &str) -> [(String, u32); 2] {
     [
         (format!("/etc/{name}.conf"), 0o644),
@@ -15,7 +14,7 @@ pub(super) fn written(name: &str) -> [(String, u32); 2] {
     ]
 }
 
-/// The unit that the file is of; `None` if it is of none.
+/// The unit's name, if `file` is a unit file.
 pub(super) fn unit_of(file: &str) -> Option<&str> {
     file.strip_prefix(UNITS)
 }
@@ -37,22 +36,22 @@ pub(super) fn unit(name: &str) -> String {
     )
 }
 
-/// The configuration of a line before `port`. It is not cut yet: see `relay.sh`.
+/// The configuration of a line in front of `port`. `relay.sh` cuts it later, if required.
 pub(super) fn line(listen: &str, port: u16, hold_ms: u32) -> String {
     format!(
-        "# The line of this site.\nlisten={listen}\nto=127.0.0.1:{port}\n\
+        "# This site's line.\nlisten={listen}\nto=127.0.0.1:{port}\n\
          # How long the line holds back what this site sends.\nhold_ms={hold_ms}\n\
          # Whether the line is cut: nothing gets through, in or out.\ncut=no\n"
     )
 }
 
-/// The configuration of a relay that was left over: port 9 discards, if anybody has it.
+/// The configuration of a leftover relay. It forwards to the discard port.
 pub(super) fn leading_nowhere(address: &str) -> String {
     format!("listen={address}\nto=127.0.0.1:9\n")
 }
 
-/// The text with each URL that a flag listens on at `port` of another address than
-/// 127.0.0.1 moved there, and the address. `None` if there is none.
+/// Moves non-loopback `--listen-*` URLs with `port` to 127.0.0.1. Returns the new text and the
+/// original address, or `None` if there is no such URL.
 pub(super) fn behind(text: &str, port: u16) -> Option<(String, String)> {
     let wanted = format!(":{port}");
     let mut listen = None;

@@ -12,7 +12,7 @@ for attempt in $(seq 300); do
   sleep 0.1
 done
 systemctl is-active --quiet "$1" || {
-  echo "$1 did not get its address within 30 s" >&2
+  echo "$1 could not bind its address within 30 s" >&2
   journalctl -u "$1" -n 1 -o cat --no-pager >&2
   exit 1
 }

@@ -1,7 +1,6 @@
-//! Machines of an external etcd, as kubeadm's "Set up a High Availability etcd Cluster"
-//! and etcd's own "Run etcd as a systemd service" leave them: the programs in
-//! `/usr/local/bin`, the user `etcd`, certificates below `/etc/kubernetes/pki/etcd`,
-//! data in `/var/lib/etcd`, the unit `etcd.service`.
+//! External etcd machines, set up as in kubeadm's "Set up a High Availability etcd Cluster" and
+//! etcd's "Run etcd as a systemd service": programs in `/usr/local/bin`, the user `etcd`,
+//! certificates in `/etc/kubernetes/pki/etcd`, data in `/var/lib/etcd`, the unit `etcd.service`.
 
 use std::net::Ipv4Addr;
 
@@ -12,8 +11,8 @@ use super::{Error, initial_cluster, pair_files, pki::ClusterPki};
 const DATA_DIR: &str = "/var/lib/etcd";
 const UNIT: &str = "etcd.service";
 
-/// The highest number of a system user that the host, whose system users the nodes know
-/// too, has given to nobody: what `useradd --system` would take.
+/// The highest free system UID, as `useradd --system` picks it. Nodes inherit the host's system
+/// users.
 pub fn free_uid(passwd: &str, group: &str) -> u32 {
     let taken: Vec<u32> = passwd
         .lines()
@@ -27,8 +26,8 @@ pub fn free_uid(passwd: &str, group: &str) -> u32 {
         .unwrap_or(999)
 }
 
-/// Puts on a machine what a member needs before it can be started. `uid` is the user
-/// `etcd`; 0 means that no user besides root can be had, and everything is root's.
+/// Installs what a member needs to start. `uid` is that of the user `etcd`; 0 means that only root
+/// can be mapped, so root owns everything.
 ///
 /// # Errors
 /// Certificates can't be made.
@@ -61,7 +60,7 @@ pub fn prepare(node: &mut NodeSpec, pki: &ClusterPki, uid: u32) -> Result<(), Er
     Ok(())
 }
 
-/// Makes a prepared machine one of `members` from its first boot on.
+/// Configures a prepared machine to boot as one of `members`.
 pub fn enable(node: &mut NodeSpec, members: &[(String, Ipv4Addr)], has_users: bool) {
     let unit = unit(&node.name, node.address, members, has_users);
     node.files

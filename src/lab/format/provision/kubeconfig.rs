@@ -27,7 +27,7 @@ pub fn embedded(ca: &str, api: Ipv4Addr, user: &str, pair: &Pair) -> String {
     config(ca, api, user, user, &login)
 }
 
-/// The kubelet's own, which names the certificate that it may renew.
+/// The kubelet's kubeconfig, which refers to its renewable certificate by path.
 pub fn kubelet(ca: &str, api: Ipv4Addr, node: &str) -> String {
     let pem = "/var/lib/kubelet/pki/kubelet-client-current.pem";
     let login = format!("    client-certificate: {pem}\n    client-key: {pem}\n");

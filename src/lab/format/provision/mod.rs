@@ -1,5 +1,5 @@
-//! What a lab's nodes look like before they boot for the first time: the layout
-//! that kubeadm 1.32 leaves behind, and the words that learners expect in a shell.
+//! The files of a lab's nodes before their first boot: the layout that kubeadm 1.32 creates, and
+//! the commands that students expect in a shell.
 
 mod etcd_node;
 mod kubeconfig;
@@ -22,25 +22,25 @@ pub use uploads::uploads;
 const POD_SUBNET: &str = "10.244.0.0/16";
 const SERVICE_SUBNET: &str = "10.96.0.0/12";
 
-/// The address of the Service `kubernetes`: the first of the Services'.
+/// The address of the Service `kubernetes`, the first in the Service subnet.
 pub const SERVICE_ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 96, 0, 1);
 
-/// Where a node meets its lab: the socket that `check`, `task` and `hint` talk to.
+/// The directory on a node with the socket for `check`, `task` and `hint`.
 pub const LAB_DIR: &str = "/run/kubedrill-lab";
 
-/// The first control plane's number in the network; the notes use this address.
+/// The last octet of the first control plane's address.
 const FIRST_CONTROL_PLANE: u32 = 150;
 const FIRST_WORKER: u32 = 160;
-/// The number of `etcd1`.
+/// The last octet of `etcd1`'s address.
 const FIRST_ETCD: u32 = 171;
 
-/// The kubelets' configuration but for what differs between nodes.
+/// The kubelet configuration that all nodes share.
 const KUBELET_CONFIG: &str = include_str!("kubelet-config.yaml");
 
 /// Where each kubelet looks for static Pods.
 const MANIFESTS: &str = "/etc/kubernetes/manifests";
 
-/// Names that are kubedrill in every node.
+/// The commands that kubedrill provides on every node.
 const APPLETS: [&str; 27] = [
     "service",
     "systemctl",
@@ -71,7 +71,7 @@ const APPLETS: [&str; 27] = [
     "kubedrill",
 ];
 
-/// Names that are kubedrill in a node of Kubernetes besides.
+/// The additional commands on Kubernetes nodes.
 const KUBERNETES_APPLETS: [&str; 6] = [
     "etcdctl", "etcdutl", "kubectl", "kubelet", "kubeadm", "crictl",
 ];
@@ -83,7 +83,7 @@ pub const BOOTSTRAP: &str = include_str!("bootstrap.sh");
 /// Run on the first external member; ends when all of them answer.
 pub const AWAIT_ETCD: &str = include_str!("await-etcd.sh");
 
-/// What [`nodes`] leaves in the session's folder for the grader.
+/// The files that [`nodes`] writes to the session for the grader.
 pub const GRADER_FILES: [&str; 6] = [
     "etcd-ca.crt",
     "etcd-client.crt",
@@ -93,10 +93,10 @@ pub const GRADER_FILES: [&str; 6] = [
     "api-client.key",
 ];
 
-/// Why a node could not be laid out.
+/// Why a node could not be provisioned.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    #[error("could not make the cluster's certificates: {0}")]
+    #[error("could not create the cluster's certificates: {0}")]
     Certificates(#[from] rcgen::Error),
     #[error("could not write {}: {source}", path.display())]
     Write {
@@ -187,12 +187,12 @@ pub fn nodes(
     Ok(fabric)
 }
 
-/// A file of the host from which nodes take over system users; empty if there is none.
+/// A host file that nodes inherit system users from. Empty if it is missing.
 fn host_file(path: &str) -> String {
     std::fs::read_to_string(path).unwrap_or_default()
 }
 
-/// A machine with nothing on it but the words that every node has.
+/// A machine with only the commands that every node has.
 fn plain_node(session: &Session, engine: &Engine, name: &str, address: Ipv4Addr) -> NodeSpec {
     let mut node = NodeSpec::new(name, address);
     node.applets = APPLETS.map(str::to_owned).to_vec();
@@ -204,13 +204,13 @@ fn plain_node(session: &Session, engine: &Engine, name: &str, address: Ipv4Addr)
     node.binds.push(HostBind {
         host: session.lab_dir(),
         node: LAB_DIR.into(),
-        // Speaking through the socket writes nothing; nobody puts another in its place.
+        // Using the socket needs no write access, and this way nobody can replace it.
         read_only: true,
     });
     node
 }
 
-/// What a login shell of a node sets up; the ids of tasks complete the words that take one.
+/// The login profile, including completion of task ids.
 fn profile(lab: &Lab) -> File {
     let ids: Vec<&str> = lab.tasks.iter().map(|task| task.id.as_str()).collect();
     // In single quotes bash takes every letter but the quote itself for what it is.
@@ -219,7 +219,7 @@ fn profile(lab: &Lab) -> File {
     File::new("/etc/profile.d/kubedrill.sh", text)
 }
 
-/// The words of a node take no file names.
+/// The lab's commands take no file names.
 const COMPLETE: &str = r#"if [ -n "$BASH_VERSION" ] && [ -n "$PS1" ]; then
   complete -W "$TASKS" hint check
   complete -W "$TASKS all" task
@@ -410,8 +410,8 @@ fn kubelet_files(
     ])
 }
 
-/// Writes the authorities' certificates and a client's pair for each of etcd and
-/// the API below the session, where the learner's root can't reach.
+/// Writes the CA certificates and client key pairs for etcd and the API to the session, out of
+/// reach of root on the nodes.
 fn keep_for_grader(session: &Session, pki: &ClusterPki) -> Result<(), Error> {
     let etcd = pki.etcd_user("kubedrill-grader")?;
     let api = pki.user("kubedrill-grader", "system:masters")?;

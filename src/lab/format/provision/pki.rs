@@ -27,7 +27,7 @@ pub enum Use {
     Peer,
 }
 
-/// Whom a certificate is made out to.
+/// The subject of a certificate.
 #[derive(Debug, Clone, Default)]
 pub struct Subject<'a> {
     /// CN: the user, for the API server.
@@ -62,10 +62,10 @@ fn base(now: OffsetDateTime, valid: Duration, subject: &Subject<'_>) -> Certific
 }
 
 impl Authority {
-    /// Makes an authority that is valid for ten years.
+    /// Creates a CA that is valid for ten years.
     ///
     /// # Errors
-    /// The system gives no randomness.
+    /// The system's random number generator failed.
     pub fn new(name: &str, now: OffsetDateTime) -> Result<Self, rcgen::Error> {
         let subject = Subject {
             name,
@@ -92,7 +92,7 @@ impl Authority {
     /// Signs a certificate that is valid for a year.
     ///
     /// # Errors
-    /// A name that no certificate can carry.
+    /// A name is not valid in a certificate.
     pub fn issue(
         &self,
         subject: &Subject<'_>,
@@ -147,10 +147,10 @@ pub struct ClusterPki {
 }
 
 impl ClusterPki {
-    /// Makes the three authorities and the key for tokens.
+    /// Creates the three CAs and the service account key.
     ///
     /// # Errors
-    /// The system gives no randomness.
+    /// The system's random number generator failed.
     pub fn new(now: OffsetDateTime) -> Result<Self, rcgen::Error> {
         Ok(Self {
             kubernetes: Authority::new("kubernetes", now)?,
@@ -164,7 +164,7 @@ impl ClusterPki {
     /// The files below `/etc/kubernetes/pki` of the control plane `name`.
     ///
     /// # Errors
-    /// A node name that no certificate can carry.
+    /// The node's name is not valid in a certificate.
     pub fn control_plane(
         &self,
         name: &str,
@@ -218,7 +218,7 @@ impl ClusterPki {
     /// The files below `/etc/kubernetes/pki` of the etcd member on the node `name`.
     ///
     /// # Errors
-    /// A node name that no certificate can carry.
+    /// The node's name is not valid in a certificate.
     pub fn member(
         &self,
         name: &str,
@@ -242,10 +242,10 @@ impl ClusterPki {
         ])
     }
 
-    /// A client certificate of the cluster's authority.
+    /// A client certificate signed by the cluster CA.
     ///
     /// # Errors
-    /// A name that no certificate can carry.
+    /// A name is not valid in a certificate.
     pub fn user(&self, name: &str, group: &str) -> Result<Pair, rcgen::Error> {
         let subject = Subject {
             name,
@@ -258,7 +258,7 @@ impl ClusterPki {
     /// A client certificate for etcd, for the grader's own use.
     ///
     /// # Errors
-    /// A name that no certificate can carry.
+    /// A name is not valid in a certificate.
     pub fn etcd_user(&self, name: &str) -> Result<Pair, rcgen::Error> {
         self.etcd.issue(
             &Subject {
@@ -270,12 +270,11 @@ impl ClusterPki {
         )
     }
 
-    /// The certificate that the kubelet of `name` serves with, of an authority that signs
-    /// nothing else and whose certificate comes behind it.
+    /// The serving certificate of the kubelet on `name`, followed by that of its single-use CA.
     /// Source: `GenerateSelfSignedCertKeyWithFixtures`, `client-go/util/cert/cert.go`, 1.32.
     ///
     /// # Errors
-    /// A node name that no certificate can carry.
+    /// The node's name is not valid in a certificate.
     pub fn kubelet_server(&self, name: &str, address: Ipv4Addr) -> Result<Pair, rcgen::Error> {
         let now = self.now.unix_timestamp();
         let authority = Authority::new(&format!("{name}-ca@{now}"), self.now)?;

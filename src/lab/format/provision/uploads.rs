@@ -52,7 +52,7 @@ fn group(name: &str) -> Value {
     json!({ "apiGroup": "rbac.authorization.k8s.io", "kind": "Group", "name": name })
 }
 
-/// Lets nodes, those that are to join, too, read the ConfigMap.
+/// Lets nodes read the ConfigMap, including those that are still joining.
 fn readers(role: &str, config_map: &str) -> [Value; 2] {
     let metadata = json!({ "name": role, "namespace": "kube-system" });
     [

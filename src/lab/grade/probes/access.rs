@@ -1,4 +1,4 @@
-//! Asks the API server what somebody may do.
+//! The `access` probe, which sends a SubjectAccessReview.
 
 use kube_api::resources::Registry;
 use lab_format::{
@@ -84,7 +84,7 @@ impl Probe for AccessProbe {
         let answer = scene.api.review(PATH, &review).await;
         let answer = answer.map_err(|reason| Outcome::could_not_look(&place, reason))?;
         let allowed = answer["status"]["allowed"] == true;
-        let words = |allowed: bool| if allowed { "allowed" } else { "refused" };
+        let words = |allowed: bool| if allowed { "allowed" } else { "denied" };
         if allowed != self.allowed {
             return Err(Outcome::failed(place, words(allowed), words(self.allowed)));
         }
@@ -111,16 +111,16 @@ const VERBS: [&str; 15] = [
     "*",
 ];
 
-/// Reports what RBAC would never be asked for: a verb or a resource that is misspelt.
+/// Reports a misspelt verb or resource.
 fn validate_request(table: &Table<'_>, verb: &str, resource: &str) {
-    // Whoever writes a controller may ask for verbs of his own.
+    // Controllers can define their own verbs, so report only likely typos.
     if !VERBS.contains(&verb)
         && let Some(near) = nearest(verb, &VERBS)
     {
         table.error(
             "verb",
             "lab::access",
-            &format!("`{verb}` is no verb of the API"),
+            &format!("`{verb}` is not an API verb"),
             &format!("did you mean `{near}`?"),
         );
     }
@@ -139,14 +139,14 @@ fn validate_request(table: &Table<'_>, verb: &str, resource: &str) {
             did_you_mean(
                 plural,
                 &known,
-                "expected one of `kubectl api-resources`, as in pods",
+                "expected a name from `kubectl api-resources`, as in pods",
             )
         }
     };
     table.error(
         "resource",
         "lab::access",
-        &format!("`{plural}` is no resource of the API"),
+        &format!("`{plural}` is not an API resource"),
         &label,
     );
 }

@@ -1,4 +1,4 @@
-//! Reads a certificate file.
+//! The `certificate` probe.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -84,21 +84,27 @@ impl Probe for CertificateProbe {
                 true => "a certificate without alternative names".to_owned(),
                 false => format!("a certificate for {}", names.join(", ")),
             };
-            return Err(failed(found, &format!("one for {missing} as well")));
+            return Err(failed(
+                found,
+                &format!("a certificate that also covers {missing}"),
+            ));
         }
         let subject = certificate.subject();
         let own = subject
             .iter_common_name()
             .find_map(|name| name.as_str().ok());
         if !self.common_name.is_empty() && own != Some(self.common_name.as_str()) {
-            let found = format!("a certificate of {subject}");
-            return Err(failed(found, &format!("one of CN={}", self.common_name)));
+            let found = format!("a certificate for {subject}");
+            return Err(failed(
+                found,
+                &format!("a certificate for CN={}", self.common_name),
+            ));
         }
         if !self.private_key.is_empty() {
             key_fits(scene, self, &der)?;
         }
         Ok(Outcome::passed(format!(
-            "a certificate of {}, valid until {}",
+            "a certificate for {}, valid until {}",
             certificate.subject(),
             certificate.validity().not_after
         )))
@@ -113,8 +119,8 @@ fn signed_as_asked(
 ) -> Result<()> {
     let (file, name) = match probe.signed_by {
         Authority::Any => return Ok(()),
-        Authority::Etcd => ("etcd-ca.crt", "etcd's authority"),
-        Authority::Kubernetes => ("api-ca.crt", "the cluster's authority"),
+        Authority::Etcd => ("etcd-ca.crt", "the etcd CA"),
+        Authority::Kubernetes => ("api-ca.crt", "the cluster CA"),
     };
     let blind = |reason: String| Outcome::could_not_look(place, reason);
     let text = scene
@@ -129,15 +135,15 @@ fn signed_as_asked(
     match certificate.verify_signature(Some(authority.public_key())) {
         Ok(()) => return Ok(()),
         Err(X509Error::SignatureUnsupportedAlgorithm) => {
-            let found = "signed with an algorithm that servers here can't check";
+            let found = "signed with an algorithm that the lab's servers don't support";
             return Err(Outcome::failed(place, found, expected));
         }
         Err(_) => {}
     }
     let issuer = certificate.issuer();
     let found = match issuer == authority.subject() {
-        true => format!("signed by another `{issuer}` than the lab started with"),
-        false if issuer == certificate.subject() => "signed by itself".to_owned(),
+        true => format!("signed by a different `{issuer}` than the lab started with"),
+        false if issuer == certificate.subject() => "self-signed".to_owned(),
         false => format!("signed by `{issuer}`"),
     };
     Err(Outcome::failed(place, found, expected))
@@ -149,22 +155,22 @@ fn in_time(probe: &CertificateProbe, place: &str, certificate: &X509Certificate<
         .map_or(0, |since| since.as_secs() as i64);
     let validity = certificate.validity();
     let found = if validity.not_before.timestamp() > now {
-        format!("it is valid from {} on only", validity.not_before)
+        format!("it is not valid until {}", validity.not_before)
     } else if validity.not_after.timestamp() < now {
-        format!("it ran out at {}", validity.not_after)
+        format!("it expired at {}", validity.not_after)
     } else if validity.not_after.timestamp() < now + i64::from(probe.days) * 86_400 {
-        format!("it runs out at {}", validity.not_after)
+        format!("it expires at {}", validity.not_after)
     } else {
         return Ok(());
     };
     let expected = match probe.days {
         0 => "a certificate that is valid now".to_owned(),
-        days => format!("a certificate that is valid for {days} days more"),
+        days => format!("a certificate that is valid for {days} more days"),
     };
     Err(Outcome::failed(place, found, expected))
 }
 
-/// Its alternative names, addresses as people write them.
+/// The DNS names and IP addresses among the subject alternative names.
 fn names(certificate: &X509Certificate<'_>) -> Vec<String> {
     let Ok(Some(extension)) = certificate.subject_alternative_name() else {
         return Vec::new();
@@ -212,6 +218,6 @@ fn key_fits(
         Err(rustls::Error::InconsistentKeys(_)) => {
             Err(failed("the key of another certificate".into()))
         }
-        Err(error) => Err(failed(format!("a key that can't be used: {error}"))),
+        Err(error) => Err(failed(format!("an unusable key: {error}"))),
     }
 }

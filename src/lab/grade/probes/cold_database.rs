@@ -1,4 +1,4 @@
-//! Opens the file that is said to be a database copied from a member that was stopped.
+//! The `cold_database` probe.
 
 use lab_format::{Cluster, Table, names::require_etcd_keys};
 use schemars::JsonSchema;
@@ -12,7 +12,7 @@ use crate::{
     verdict::Outcome,
 };
 
-const EXPECTED: &str = "the database of a member that was stopped (member/snap/db)";
+const EXPECTED: &str = "the database of a stopped member (member/snap/db)";
 
 /// Checks that a file is a copy of a stopped member's database. A snapshot doesn't count.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -57,18 +57,18 @@ impl Probe for ColdDatabaseProbe {
         // Pages fill whole sectors; `snapshot save` writes a hash of 32 bytes behind them.
         if length % 512 == 32 {
             return Err(failed(
-                "a snapshot of a member that ran (its length ends with a hash), not its file"
+                "a snapshot of a running member (it ends with a checksum), not a database file"
                     .into(),
             ));
         }
         let db = keyspace::open(file).map_err(|error| {
             failed(format!(
-                "{length} bytes that are no database of etcd ({error})"
+                "{length} bytes that are not an etcd database ({error})"
             ))
         })?;
         let tx = db.begin_read().map_err(|error| failed(error.to_string()))?;
         if let Some(first) = bolt::check(&tx).first() {
-            let found = format!("a database whose pages don't fit together: {first}");
+            let found = format!("a database with inconsistent pages: {first}");
             return Err(failed(found));
         }
         let mut interest = self.holds.clone();
@@ -78,20 +78,20 @@ impl Probe for ColdDatabaseProbe {
             .value(KUBE_SYSTEM)
             .is_some_and(|stored| stored_uid_is(stored, &scene.facts.kube_system_uid));
         if !own {
-            return Err(failed("a database, but of another cluster".into()));
+            return Err(failed("a database from another cluster".into()));
         }
         keys_are_as_asked(&place, &copy, &self.holds, &[])?;
         let member = data_dir::read(&scene.node, &self.of, &[])?;
         if copy.revision < member.keyspace.revision {
             let found = format!(
-                "the copy is older than what its member wrote: revision {} of {}",
+                "the copy is older than the member's data: revision {} of {}",
                 copy.revision, member.keyspace.revision
             );
-            let expected = "a copy taken after the member had stopped in good order";
+            let expected = "a copy taken after the member had shut down cleanly";
             return Err(Outcome::failed(place, found, expected));
         }
         Ok(Outcome::passed(format!(
-            "a whole database of revision {}",
+            "a complete database at revision {}",
             copy.revision
         )))
     }

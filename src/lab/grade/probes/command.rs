@@ -1,4 +1,4 @@
-//! Judges a command that the grader ran on the node.
+//! The `command` probe.
 
 use lab_format::defaults;
 use lab_format::model::Check;
@@ -53,8 +53,8 @@ impl Probe for CommandProbe {
                 stderr,
             }) => (*status, stdout, stderr),
             Some(Ran::TooLong(seconds)) => {
-                let found = format!("it had not ended after {seconds} s");
-                return Err(Outcome::failed(place, found, "it to end"));
+                let found = format!("it was still running after {seconds} s");
+                return Err(Outcome::failed(place, found, "it to finish"));
             }
             Some(Ran::Not(reason)) => return Err(Outcome::could_not_look(place, reason)),
             None => return Err(Outcome::could_not_look(place, "it was not run")),
@@ -79,7 +79,7 @@ impl Probe for CommandProbe {
             let expected = format!("a line with `{wanted}`");
             return Err(Outcome::failed(place, found, expected));
         }
-        Ok(Outcome::passed("it did what was asked"))
+        Ok(Outcome::passed("it gave the expected result"))
     }
 }
 
@@ -88,7 +88,7 @@ pub fn script_of(check: &Check) -> Option<&str> {
     check.probe[CommandProbe::KEY][CommandProbe::KEY].as_str()
 }
 
-/// The last line that says something, cut where it gets long.
+/// The last non-blank line, truncated.
 fn last_line(text: &str) -> Option<String> {
     let line = text.lines().rfind(|line| !line.trim().is_empty())?.trim();
     Some(line.chars().take(200).collect())

@@ -1,5 +1,4 @@
-//! Reads a member's data directory from outside, and tells whether the running
-//! etcd keeps its data there.
+//! The `data_dir` probe, and access to data directories for other probes.
 
 use std::{path::Path, thread, time::Duration};
 
@@ -15,7 +14,7 @@ use crate::{
     verdict::Outcome,
 };
 
-const EXPECTED: &str = "a data directory of etcd";
+const EXPECTED: &str = "an etcd data directory";
 
 /// How often a database that its member may be writing is read before giving up.
 const ATTEMPTS: u32 = 20;
@@ -129,7 +128,7 @@ impl Probe for DataDirProbe {
             return Err(Outcome::failed(
                 place,
                 found,
-                "a member made by `snapshot restore`",
+                "a member created by `snapshot restore`",
             ));
         }
         keys_are_as_asked(&place, &keyspace, &self.holds, &self.lacks)?;
@@ -140,16 +139,16 @@ impl Probe for DataDirProbe {
     }
 }
 
-/// Reads what the member of the directory holds, running or not.
+/// Reads the state of the directory's member, whether or not it is running.
 ///
 /// # Errors
-/// What is wrong with it, as an outcome.
+/// An outcome that says why it can't be read.
 pub fn read(node: &Node<'_>, path: &str, interest: &[String]) -> Result<Member> {
     let db_path = database(path);
     let mut trouble = String::new();
     let mut changed = Vec::new();
     for attempt in 0..ATTEMPTS {
-        // What nobody writes does not get better.
+        // Retrying is pointless if the file isn't changing.
         if attempt == UNCHANGED_ATTEMPTS && changed.iter().all(|when| *when == changed[0]) {
             break;
         }
@@ -178,14 +177,13 @@ pub fn read(node: &Node<'_>, path: &str, interest: &[String]) -> Result<Member> 
     }
     changed.dedup();
     if changed.len() > 1 {
-        let reason = format!("its member writes faster than it can be read: {trouble}");
+        let reason = format!("etcd keeps changing it while it is being read: {trouble}");
         return Err(Outcome::could_not_look(node.place(path), reason));
     }
     Err(Outcome::failed(node.place(path), trouble, EXPECTED))
 }
 
-/// An etcd of the node must have the database open. One that is being started anew gets
-/// some time.
+/// An etcd process must have the database open. Waits briefly in case it is restarting.
 async fn is_open(scene: &Scene<'_>, probe: &DataDirProbe) -> Result<()> {
     let path = database(&probe.path);
     let place = scene.node.place(&path);

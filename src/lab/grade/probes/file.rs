@@ -1,4 +1,4 @@
-//! Looks at a file.
+//! The `file` probe.
 
 use std::os::unix::fs::PermissionsExt;
 
@@ -91,6 +91,6 @@ impl Probe for FileProbe {
                 ));
             }
         }
-        Ok(Outcome::passed("the file is as asked"))
+        Ok(Outcome::passed("the file is correct"))
     }
 }

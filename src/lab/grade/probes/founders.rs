@@ -1,7 +1,7 @@
-//! Tells from the members that a data directory knows who founded it, with which token.
+//! Checks which members and token a data directory was bootstrapped with.
 //!
-//! The ID of a founder is a hash of its peer URLs and the token; that of a member added
-//! later has the time in it, too (etcd 3.5 `server/etcdserver/api/membership/member.go`).
+//! An initial member's ID is a hash of its peer URLs and the token. For members added later, it
+//! also includes the time (etcd 3.5 `server/etcdserver/api/membership/member.go`).
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use mvcc::{Member, member_id};
 /// What was found, and what was expected.
 type Mismatch = (String, String);
 
-/// The members must be those of the probe, founded with its token, and no others.
+/// Checks that the members are exactly those of `initial_cluster`, bootstrapped with `token`.
 pub fn are(
     members: &BTreeMap<u64, Member>,
     initial_cluster: &str,
@@ -43,8 +43,11 @@ pub fn are(
         }
         if member.id != member_id(urls, token, None) {
             return Err((
-                format!("its member {name} ({:x}) is of another token", member.id),
-                format!("members founded with the token {token}"),
+                format!(
+                    "its member {name} ({:x}) has a different cluster token",
+                    member.id
+                ),
+                format!("members bootstrapped with the token {token}"),
             ));
         }
     }
@@ -54,7 +57,10 @@ pub fn are(
     match stranger {
         None => Ok(()),
         Some(stranger) => Err((
-            format!("it has a member {} ({:x}), too", stranger.name, stranger.id),
+            format!(
+                "it has an extra member {} ({:x})",
+                stranger.name, stranger.id
+            ),
             format!("{} members", wanted.len()),
         )),
     }
@@ -92,7 +98,7 @@ mod tests {
             (
                 vec![a.clone(), b.clone()],
                 &format!("a={A}"),
-                "it has a member b",
+                "it has an extra member b",
             ),
             (
                 vec![a.clone(), member("b", &[A], "u")],

@@ -1,5 +1,4 @@
-//! Tells from the members' own logs how leadership moved: handed over by the leader, or won
-//! in an election because nobody led.
+//! The `handover` probe, which reads the members' logs.
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -27,7 +26,7 @@ impl Probe for HandoverProbe {
     }
 
     async fn check(&self, scene: &Scene<'_>) -> Result {
-        let expected = format!("{} to lead, handed over by the leader before it", self.to);
+        let expected = format!("the previous leader to hand over to {}", self.to);
         let address = *scene.addresses.get(&self.to).unwrap_or(&scene.address);
         let place = format!("https://{address}:2379");
         let identity = scene.identity(address).await.map_err(|reason| {
@@ -41,7 +40,7 @@ impl Probe for HandoverProbe {
             return Err(Outcome::failed(place, "no leader", expected));
         };
         if leader.name != self.to {
-            let found = format!("{} leads", leader.name);
+            let found = format!("{} is the leader", leader.name);
             return Err(Outcome::failed(place, found, expected));
         }
         let mut terms = Vec::new();
@@ -58,10 +57,10 @@ impl Probe for HandoverProbe {
             return Ok(Outcome::passed(found));
         }
         let found = format!(
-            "no handover began term {first}, the first after the lab's start: an election was held \
-             because the leader was gone"
+            "term {first}, the first after the lab started, began with an election \
+             instead of a handover"
         );
-        Err(Outcome::failed("the logs of etcd", found, expected))
+        Err(Outcome::failed("etcd's logs", found, expected))
     }
 }
 

@@ -1,4 +1,4 @@
-//! Asks a component whether it serves. Here its silence is the finding.
+//! The `health` probe.
 
 use lab_format::{Cluster, Table};
 use schemars::JsonSchema;
@@ -63,7 +63,7 @@ impl Probe for HealthProbe {
     }
 }
 
-/// The API server of the node; of a node that has none, that of the first control plane.
+/// Checks the node's API server or, if it has none, the first control plane's.
 async fn api(scene: &Scene<'_>) -> Result {
     let own = Cluster::is_control_plane(scene.node.name).then_some(scene.address);
     let api = own.map_or_else(|| scene.api.clone(), |own| scene.api.at(own));
@@ -112,8 +112,8 @@ async fn etcd(scene: &Scene<'_>, probe: &HealthProbe) -> Result {
         return Err(Outcome::failed(place, found, expected));
     }
     if probe.refuses_anonymous && scene.etcd.lets_anyone_read(scene.address).await {
-        let found = "whoever connects may read, without a certificate";
-        let expected = "clients without a certificate to be turned away";
+        let found = "anyone can read without a certificate";
+        let expected = "clients without a certificate to be rejected";
         return Err(Outcome::failed(place, found, expected));
     }
     Ok(Outcome::passed(format!(

@@ -1,4 +1,4 @@
-//! Tells from the revisions in which order things happened.
+//! The `history` probe.
 
 use lab_format::{Cluster, Table};
 use schemars::JsonSchema;
@@ -61,14 +61,14 @@ impl Probe for HistoryProbe {
         for path in &self.within {
             match within(scene, self, path, &interest) {
                 Ok(outcome) => return Ok(outcome),
-                // Not to have seen one of the places outweighs what the others lack.
+                // A path that could not be checked takes precedence over failures at the others.
                 Err(outcome) => match (&last, &outcome) {
                     (Some(Outcome::CouldNotLook { .. }), _) => {}
                     _ => last = Some(outcome),
                 },
             }
         }
-        Err(last.unwrap_or_else(|| Outcome::could_not_look("history", "no place to look is named")))
+        Err(last.unwrap_or_else(|| Outcome::could_not_look("history", "no path was given")))
     }
 }
 
@@ -76,7 +76,13 @@ fn within(scene: &Scene<'_>, probe: &HistoryProbe, path: &str, interest: &[Strin
     let place = scene.node.place(path);
     let expected = "the history of this cluster";
     let keyspace = match scene.node.entry(path)? {
-        Entry::Missing => return Err(Outcome::failed(place, "nothing is there", expected)),
+        Entry::Missing => {
+            return Err(Outcome::failed(
+                place,
+                "no such file or directory",
+                expected,
+            ));
+        }
         Entry::Other(_) => data_dir::read(&scene.node, path, interest)?.keyspace,
         Entry::File(..) => snapshot::read(&scene.node, path, interest)?,
     };
@@ -123,7 +129,7 @@ fn find(keyspace: &Keyspace, place: &str, key: &str, change: Change, after: i64)
     };
     if keyspace.compacted > after {
         let reason = format!(
-            "the history up to revision {} was compacted away, so it can't be told whether \
+            "the history up to revision {} was compacted, so there is no way to tell whether \
              {key} was {verb}",
             keyspace.compacted
         );

@@ -1,4 +1,4 @@
-//! Reads a key from the running etcd.
+//! The `key` probe.
 
 use lab_format::defaults;
 use schemars::JsonSchema;
@@ -66,19 +66,19 @@ impl Probe for KeyProbe {
                 return Err(Outcome::failed(place, found, "the key"));
             }
             Some(_) if !self.exists => {
-                return Err(Outcome::failed(place, "the key is there", "it to be gone"));
+                return Err(Outcome::failed(place, "the key exists", "it to be gone"));
             }
             Some(pair) => pair,
         };
         if self.since_start && pair.create_revision <= scene.facts.revision {
             let found = format!(
-                "a key of revision {}, older than this lab (revision {})",
+                "a key created at revision {}, older than this lab (revision {})",
                 pair.create_revision, scene.facts.revision
             );
             return Err(Outcome::failed(
                 place,
                 found,
-                "a key made since the lab started",
+                "a key created since the lab started",
             ));
         }
         if !self.value.is_empty() && pair.value[..] != *self.value.as_bytes() {
@@ -93,23 +93,23 @@ impl Probe for KeyProbe {
         }
         begins_as_asked(&self.starts_with, &self.key, &pair.value)?;
         Ok(Outcome::passed(format!(
-            "the key is there, version {}, last written at revision {}",
+            "the key exists, version {}, last written at revision {}",
             pair.version, pair.mod_revision
         )))
     }
 }
 
 async fn below(scene: &Scene<'_>, probe: &KeyProbe) -> Result {
-    let place = format!("etcd, keys below {}", probe.key);
+    let place = format!("etcd, keys under {}", probe.key);
     let pairs = scene.etcd.below(scene.address, &probe.key, true).await;
     let pairs = pairs.map_err(|reason| {
         Outcome::could_not_look(&place, format!("etcd does not answer: {reason}"))
     })?;
     match (pairs.is_empty(), probe.exists) {
-        (true, true) => return Err(Outcome::failed(place, "there is none", "keys")),
-        (true, false) => return Ok(Outcome::passed("there is none")),
+        (true, true) => return Err(Outcome::failed(place, "no keys", "keys")),
+        (true, false) => return Ok(Outcome::passed("no keys")),
         (false, false) => {
-            let found = format!("there are {}", pairs.len());
+            let found = format!("matching keys: {}", pairs.len());
             return Err(Outcome::failed(place, found, "none"));
         }
         (false, true) => {}
@@ -119,7 +119,7 @@ async fn below(scene: &Scene<'_>, probe: &KeyProbe) -> Result {
         begins_as_asked(&probe.starts_with, &key, &pair.value)?;
     }
     Ok(Outcome::passed(format!(
-        "all {} of them are as asked",
+        "all {} keys are correct",
         pairs.len()
     )))
 }
@@ -150,7 +150,7 @@ async fn namesakes(scene: &Scene<'_>, key: &str) -> std::result::Result<Vec<Stri
     Ok(found)
 }
 
-/// A value in words: as text if it is short text, else its beginning and length.
+/// Formats a value: in full if it is short text, otherwise its start and length.
 fn shown(value: &[u8]) -> String {
     match std::str::from_utf8(value) {
         Ok(text) if text.len() <= 60 && !text.contains(char::is_control) => format!("`{text}`"),

@@ -1,4 +1,4 @@
-//! Reads static Pods' manifests.
+//! The `manifest` probe, and access to static Pod manifests for other probes.
 
 use lab_format::{Cluster, Table};
 use schemars::JsonSchema;
@@ -79,11 +79,11 @@ impl Probe for ManifestProbe {
                 .map_or_else(|| format!("no {name}"), |value| format!("{name}={value}"));
             return Err(Outcome::failed(place, found, flag.clone()));
         }
-        Ok(Outcome::passed("the manifest is as asked"))
+        Ok(Outcome::passed("the manifest is correct"))
     }
 }
 
-/// The manifests of kubeadm that a node has, by place. One that can't be read is none.
+/// The node's kubeadm manifests by `node:path`, skipping unreadable ones.
 pub fn all(node: &Node<'_>) -> Vec<(String, Value)> {
     const NAMES: [&str; 4] = [
         "etcd",
@@ -100,16 +100,12 @@ pub fn all(node: &Node<'_>) -> Vec<(String, Value)> {
 
 fn is_unchanged(scene: &Scene<'_>, place: &str, pod: &Value) -> Result<()> {
     let Some(before) = scene.facts.manifests.get(place) else {
-        let reason = "it was not there when the lab started";
+        let reason = "it did not exist when the lab started";
         return Err(Outcome::could_not_look(place, reason));
     };
     match difference(before, pod, "") {
         None => Ok(()),
-        Some(difference) => Err(Outcome::failed(
-            place,
-            difference,
-            "the manifest as it was before it broke",
-        )),
+        Some(difference) => Err(Outcome::failed(place, difference, "the original manifest")),
     }
 }
 
@@ -160,7 +156,7 @@ fn difference(before: &Value, now: &Value, path: &str) -> Option<String> {
     }
 }
 
-/// Entries by what names them, where something does; others as they stand.
+/// Sorts entries by mount path and name. Entries with neither keep their order.
 fn in_order(list: &[Value]) -> Vec<&Value> {
     let mut entries: Vec<&Value> = list.iter().collect();
     entries.sort_by_key(|entry| {
@@ -183,7 +179,7 @@ fn trim(path: &str) -> &str {
     path.trim_end_matches('/')
 }
 
-/// Where etcd's data goes, as its manifest has it.
+/// Where etcd stores its data, according to its manifest.
 pub struct EtcdData {
     /// The flag's value; `None` if the manifest is not there or has no such flag.
     pub data_dir: Option<String>,
@@ -194,7 +190,7 @@ pub struct EtcdData {
 /// Reads where the node's etcd keeps its data.
 ///
 /// # Errors
-/// The manifest can't be seen or is no manifest.
+/// The manifest is unreadable or invalid.
 pub fn etcd_data(node: &Node<'_>) -> Result<EtcdData> {
     let pod = read(node, ETCD)?;
     let data_dir = flags::value_of(&command(&pod), "--data-dir").map(str::to_owned);
@@ -217,7 +213,7 @@ fn read(node: &Node<'_>, path: &str) -> Result<Value> {
         Some(pod) if documents.is_empty() => Ok(pod),
         _ => Err(Outcome::failed(
             node.place(path),
-            "not exactly one document",
+            "not exactly one YAML document",
             expected,
         )),
     }

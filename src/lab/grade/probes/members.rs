@@ -1,4 +1,4 @@
-//! Asks etcd for its members.
+//! The `members` probe.
 
 use std::{net::Ipv4Addr, time::Duration};
 
@@ -14,8 +14,7 @@ use crate::{
     verdict::Outcome,
 };
 
-/// How long members may take to come up, or to catch up with each other, before that
-/// counts.
+/// How long to wait for members to start or catch up.
 const SETTLE: Duration = Duration::from_secs(5);
 
 const CLIENT_PORT: u16 = 2379;
@@ -109,17 +108,21 @@ async fn look_once(scene: &Scene<'_>, probe: &MembersProbe) -> Result {
     let (learners, voters): (Vec<&Member>, Vec<&Member>) =
         identity.members.iter().partition(|one| one.is_learner);
     if voters.len() != probe.count as usize {
-        let found = format!("{} voting members: {}", voters.len(), names(&voters));
-        return failed(found, format!("{} voting members", probe.count));
+        let found = format!(
+            "{}: {}",
+            counted(voters.len(), "voting member"),
+            names(&voters)
+        );
+        return failed(found, counted(probe.count as usize, "voting member"));
     }
     if let Some(wanted) = probe.learners
         && learners.len() != wanted as usize
     {
         let found = match learners.len() {
             0 => "no learners".to_owned(),
-            number => format!("{number} learners: {}", names(&learners)),
+            number => format!("{}: {}", counted(number, "learner"), names(&learners)),
         };
-        return failed(found, format!("{wanted} learners"));
+        return failed(found, counted(wanted as usize, "learner"));
     }
     if let Some(name) = probe.names.iter().find(|name| !has(&voters, name)) {
         let found = format!("the members are {}", names(&voters));
@@ -129,9 +132,11 @@ async fn look_once(scene: &Scene<'_>, probe: &MembersProbe) -> Result {
     have_learned(scene, probe, &identity, &place)?;
     if !probe.leader.is_empty() {
         let leads = voters.iter().find(|one| one.id == identity.leader);
-        let found = leads.map_or("no leader".to_owned(), |one| format!("{} leads", one.name));
+        let found = leads.map_or("no leader".to_owned(), |one| {
+            format!("{} is the leader", one.name)
+        });
         if leads.is_none_or(|one| one.name != probe.leader) {
-            return failed(found, format!("{} to lead", probe.leader));
+            return failed(found, format!("{} to be the leader", probe.leader));
         }
     }
     let mut answered = vec![];
@@ -149,8 +154,8 @@ async fn look_once(scene: &Scene<'_>, probe: &MembersProbe) -> Result {
     }))
 }
 
-/// Asks a member of the lab. That a machine refuses the connection is a finding: no etcd
-/// runs there. Silence may have other reasons.
+/// Queries a member. A refused connection fails the check, because etcd isn't running. A timeout
+/// could have other causes.
 async fn ask(scene: &Scene<'_>, address: Ipv4Addr, place: &str) -> Result<Identity> {
     match scene.etcd.identity(address).await {
         Ok(identity) => Ok(identity),
@@ -166,7 +171,7 @@ async fn ask(scene: &Scene<'_>, address: Ipv4Addr, place: &str) -> Result<Identi
     }
 }
 
-/// What the lab's start tells of the members' IDs.
+/// Compares the cluster and member IDs with the initial state.
 fn are_those_asked_for(
     scene: &Scene<'_>,
     probe: &MembersProbe,
@@ -179,7 +184,7 @@ fn are_those_asked_for(
             "the cluster {:x} that the lab started with",
             identity.cluster_id
         );
-        return failed(found, "a new cluster, made by `snapshot restore`");
+        return failed(found, "a new cluster, created by `snapshot restore`");
     }
     if !probe.token.is_empty()
         && let Some(other) = identity.members.iter().find(|one| {
@@ -187,10 +192,10 @@ fn are_those_asked_for(
         })
     {
         let found = format!(
-            "the member {} ({:x}) is of another token",
+            "the member {} ({:x}) has a different cluster token",
             other.name, other.id
         );
-        let expected = format!("members founded with the token {}", probe.token);
+        let expected = format!("members bootstrapped with the token {}", probe.token);
         return failed(found, &expected);
     }
     let id_now = |name: &String| identity.members.iter().find(|one| one.name == *name);
@@ -203,7 +208,7 @@ fn are_those_asked_for(
             }
             Some(now) if before == Some(&now.id) => {
                 let found = format!("{name} is still the member {:x}", now.id);
-                return failed(found, "a new member, with another ID");
+                return failed(found, "a new member with a different ID");
             }
             Some(_) => {}
         }
@@ -239,7 +244,7 @@ fn have_learned(
                 .any(|line| line["raft-conf-change-node-id"] == id.as_str());
         }
         if !joined {
-            let found = format!("{name} joined as a voting member at once");
+            let found = format!("{name} joined directly as a voting member");
             let expected = "a member that joined as a learner and was promoted";
             return Err(Outcome::failed(place, found, expected));
         }
@@ -265,7 +270,7 @@ async fn answers(
                 member.id
             ),
             urls => format!(
-                "the member {} tells clients to come to {}, where no other machine finds it",
+                "the member {} advertises {}, which other machines can't reach",
                 member.name,
                 urls.join(", ")
             ),
@@ -279,7 +284,7 @@ async fn answers(
     })?;
     if own.cluster_id != asked.cluster_id || own.member_id != member.id {
         return Err(failed(format!(
-            "at {address} answers the member {:x} of the cluster {:x}, not {} ({:x}) of {:x}",
+            "{address} is member {:x} of cluster {:x}, not {} ({:x}) of {:x}",
             own.member_id, own.cluster_id, member.name, member.id, asked.cluster_id
         )));
     }
@@ -289,7 +294,7 @@ async fn answers(
     Ok((member.name.clone(), address, own.revision))
 }
 
-/// The hashes of all at the newest revision that all have come to.
+/// Compares the members' hashes at the latest revision that all have reached.
 async fn hold_the_same(
     scene: &Scene<'_>,
     members: &[(String, Ipv4Addr, i64)],
@@ -300,7 +305,10 @@ async fn hold_the_same(
     for (name, address, _) in members {
         let hash = scene.etcd.hash_kv(*address, revision).await;
         let hash = hash.map_err(|reason| {
-            Outcome::could_not_look(place, format!("{name} gives no hash of its data: {reason}"))
+            Outcome::could_not_look(
+                place,
+                format!("{name} returned no hash of its data: {reason}"),
+            )
         })?;
         hashes.push((name, hash));
     }
@@ -311,7 +319,7 @@ async fn hold_the_same(
     // then there is nothing to compare yet.
     let comparable = hashes.iter().all(|(_, (_, from))| *from == hashes[0].1.1);
     if !comparable {
-        let reason = "the members were compacted at different revisions just now";
+        let reason = "the members are currently compacted to different revisions";
         return Err(Outcome::could_not_look(place, reason));
     }
     match hashes.iter().find(|(_, (other, _))| other != hash) {
@@ -321,6 +329,13 @@ async fn hold_the_same(
             format!("{first} and {other} hold different data at revision {revision}"),
             "the same data on all members",
         )),
+    }
+}
+
+fn counted(count: usize, noun: &str) -> String {
+    match count {
+        1 => format!("1 {noun}"),
+        _ => format!("{count} {noun}s"),
     }
 }
 
@@ -340,7 +355,7 @@ fn names(members: &[&Member]) -> String {
     names.join(", ")
 }
 
-/// The address in a client URL that is no loopback one; nodes may be named.
+/// The IP address of a client URL, resolving node names. `None` if it is unknown or loopback.
 pub fn address(scene: &Scene<'_>, url: &str) -> Option<Ipv4Addr> {
     let rest = url.split("://").nth(1)?;
     let host = rest.rsplit_once(':').map_or(rest, |(host, _)| host);

@@ -1,4 +1,4 @@
-//! Gets an object from the API.
+//! The `object` probe.
 
 use kube_api::jsonpath::{JsonPath, JsonPathError, relaxed};
 use kube_api::resources::Registry;
@@ -85,7 +85,7 @@ impl Probe for ObjectProbe {
         let Some(resource) = Registry::builtin().by_name(kind) else {
             return Err(Outcome::could_not_look(
                 place,
-                format!("the lab names no known kind: {kind}"),
+                format!("the lab uses an unknown kind: {kind}"),
             ));
         };
         let path = resource.path(&self.namespace, name);
@@ -127,13 +127,11 @@ impl Probe for ObjectProbe {
         }
         let listed = lists_it(scene, &resource.path(&self.namespace, ""), name).await;
         let remark = cache_remark(kind, true, listed);
-        Ok(Outcome::passed(format!(
-            "the API serves it as asked{remark}"
-        )))
+        Ok(Outcome::passed(format!("it exists and is correct{remark}")))
     }
 }
 
-/// Kinds of which `kubectl get` shows how many are ready.
+/// The kinds for which `kubectl get` shows a ready count.
 const HAVE_READY: [&str; 6] = [
     "Pod",
     "Deployment",
@@ -143,7 +141,7 @@ const HAVE_READY: [&str; 6] = [
     "ReplicationController",
 ];
 
-/// Reports a number of ready replicas that can't be, or that the object's kind has not.
+/// Reports a malformed `ready`, or one for a kind without a ready count.
 fn validate_ready(table: &Table<'_>, reference: &str, ready: &str) {
     if ready.is_empty() {
         return;
@@ -153,9 +151,9 @@ fn validate_ready(table: &Table<'_>, reference: &str, ready: &str) {
     if !halves.is_some_and(|(ready, wanted)| is_number(ready) && is_number(wanted)) {
         let label = match is_number(ready) {
             true => format!("expected \"{ready}/{ready}\""),
-            false => "expected the ready and the wanted ones, as in \"2/2\"".to_owned(),
+            false => "expected the ready and desired counts, as in \"2/2\"".to_owned(),
         };
-        let message = format!("`{ready}` does not say how many of how many are ready");
+        let message = format!("`{ready}` is not a valid ready count");
         table.error("ready", "lab::object", &message, &label);
         return;
     }
@@ -167,8 +165,11 @@ fn validate_ready(table: &Table<'_>, reference: &str, ready: &str) {
         table.error(
             "ready",
             "lab::object",
-            &format!("a {} is never more or less ready", kind.kind),
-            &format!("expected no `ready`; {} have it", HAVE_READY.join(", ")),
+            &format!("a {} has no ready count", kind.kind),
+            &format!(
+                "expected no `ready`; it applies to {}",
+                HAVE_READY.join(", ")
+            ),
         );
     }
 }
@@ -192,8 +193,8 @@ fn validate_field(table: &Table<'_>, field: &str, value: &str) {
     }
 }
 
-/// Whether a list has the object. None when the list can't be had, which is no matter
-/// of the check: an object alone is read from etcd, a list from the watch cache.
+/// Whether the object appears in its list; `None` if listing fails. This doesn't affect the
+/// verdict: a single object is read from etcd, but a list from the watch cache.
 async fn lists_it(scene: &Scene<'_>, collection: &str, name: &str) -> Option<bool> {
     let Ok(Found::Object(list)) = scene.api.get(collection).await else {
         return None;
@@ -202,12 +203,12 @@ async fn lists_it(scene: &Scene<'_>, collection: &str, name: &str) -> Option<boo
     Some(items.iter().any(|one| one["metadata"]["name"] == name))
 }
 
-/// What a learner has to know who sees another world in `kubectl get` than the grader.
+/// Explains why `kubectl get` disagrees with the grader, if it does.
 fn cache_remark(kind: &str, exists: bool, listed: Option<bool>) -> String {
     match (exists, listed) {
         (false, Some(true)) => format!(
             " in etcd (`kubectl get {kind}` still lists it: the API server's watch cache was filled \
-             before the restore, and reads afresh when the API server starts anew)"
+             before the restore, and is refreshed when the API server restarts)"
         ),
         (true, Some(false)) => format!(
             " (`kubectl get {kind}` does not list it yet: the API server's watch cache was filled \
@@ -236,11 +237,10 @@ fn has_value(probe: &ObjectProbe, place: &str, object: &Value) -> Result<()> {
     ))
 }
 
-/// What stands at `field` of an object, as `kubectl get -o jsonpath` prints it; empty if
-/// nothing does.
+/// The value at `field`, as `kubectl get -o jsonpath` prints it. Empty if there is none.
 ///
 /// # Errors
-/// `field` is no path.
+/// `field` is not a valid JSONPath.
 pub fn value_at(object: &Value, field: &str) -> std::result::Result<String, JsonPathError> {
     JsonPath::parse(&relaxed(field)?)?
         .allow_missing_keys(true)
@@ -266,30 +266,30 @@ fn is_the_one_in(
     let keyspace = snapshot::read(&node, file, &[key.to_owned()])?;
     let Some(stored) = keyspace.value(key) else {
         let found = format!(
-            "{} is not in {file}, so it can't come from there",
+            "{} is not in {file}, so it wasn't restored from there",
             probe.reference
         );
         return Err(Outcome::failed(
             place,
             found,
-            format!("the object that {file} holds"),
+            format!("the object from {file}"),
         ));
     };
     if !stored_uid_is(stored, &uid(object)) {
         let found = format!(
-            "another object than {file} holds (UID {}): made again by hand",
+            "not the object from {file} (UID {}): recreated by hand",
             uid(object)
         );
         return Err(Outcome::failed(
             place,
             found,
-            format!("the object that {file} holds"),
+            format!("the object from {file}"),
         ));
     }
     Ok(())
 }
 
-/// Whether so many Pods or containers are ready as the probe asks for, if it does.
+/// Whether the ready count matches the probe's, if it has one.
 fn is_ready(probe: &ObjectProbe, object: &Value) -> bool {
     probe.ready.is_empty() || ready(object) == probe.ready
 }

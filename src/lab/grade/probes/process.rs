@@ -1,4 +1,4 @@
-//! Looks for a process of the node.
+//! The `process` probe.
 
 use lab_format::defaults;
 use sandbox::NodeProcess;
@@ -40,17 +40,17 @@ impl Probe for ProcessProbe {
     }
 
     async fn check(&self, scene: &Scene<'_>) -> Result {
-        let place = format!("the processes of {}", scene.node.name);
+        let place = format!("the processes on {}", scene.node.name);
         let all = all(scene, &place)?;
         let found = newest(&all, &self.name);
         let process = match (found, self.running) {
-            (None, false) => return Ok(Outcome::passed(format!("no {} runs", self.name))),
+            (None, false) => return Ok(Outcome::passed(format!("{} is not running", self.name))),
             (None, true) => {
-                let found = format!("no {} runs", self.name);
-                return Err(Outcome::failed(place, found, "one that runs"));
+                let found = format!("{} is not running", self.name);
+                return Err(Outcome::failed(place, found, "it to be running"));
             }
             (Some(_), false) => {
-                let found = format!("{} runs", self.name);
+                let found = format!("{} is running", self.name);
                 return Err(Outcome::failed(place, found, "none"));
             }
             (Some(process), true) => process,
@@ -59,15 +59,15 @@ impl Probe for ProcessProbe {
         if let Some(flag) = self.flags.iter().find(|flag| !flags::has(&words, flag)) {
             let name = flag.split('=').next().unwrap_or(flag);
             let found = flags::value_of(&words, name).map_or_else(
-                || format!("{} runs without {name}", self.name),
-                |value| format!("{} runs with {name}={value}", self.name),
+                || format!("{} is running without {name}", self.name),
+                |value| format!("{} is running with {name}={value}", self.name),
             );
             return Err(Outcome::failed(place, found, flag.clone()));
         }
         if !self.started_after.is_empty() {
             let Some(other) = newest(&all, &self.started_after) else {
-                let found = format!("no {} runs", self.started_after);
-                return Err(Outcome::failed(place, found, "one that runs"));
+                let found = format!("{} is not running", self.started_after);
+                return Err(Outcome::failed(place, found, "it to be running"));
             };
             if process.started_at < other.started_at {
                 let found = format!(
@@ -78,7 +78,7 @@ impl Probe for ProcessProbe {
                 return Err(Outcome::failed(place, found, expected));
             }
         }
-        Ok(Outcome::passed(format!("{} runs", self.name)))
+        Ok(Outcome::passed(format!("{} is running", self.name)))
     }
 }
 
@@ -98,7 +98,7 @@ pub fn newest<'a>(all: &'a [NodeProcess], name: &str) -> Option<&'a NodeProcess>
         .max_by_key(|process| process.started_at)
 }
 
-/// What a process was started with.
+/// The arguments of a process.
 pub fn words(process: &NodeProcess) -> Vec<&str> {
     process.argv.iter().map(String::as_str).collect()
 }

@@ -1,9 +1,9 @@
-//! Tells whether an API server ran while etcd was restored, on one node or on several.
+//! The `restore_order` probe.
 //!
-//! Two things give it away. A control plane renews its leases every few seconds: one
-//! renewed in an old directory after the first restore was written by an API server that
-//! still ran, wherever that was. And an API server that was started before the restored
-//! etcd of its node, or before the last restore, serves the old world from its cache.
+//! There are two signs of a wrong order. A control plane renews its leases every few seconds, so a
+//! renewal in an old data directory after the first restore means that an API server was still
+//! running. And an API server that started before its node's restored etcd, or before the last
+//! restore, serves stale data from its cache.
 
 use std::{
     os::unix::fs::MetadataExt,
@@ -68,7 +68,7 @@ impl Probe for RestoreOrderProbe {
             seen.push(Seen::of(scene, &node, self)?);
         }
         if seen.iter().all(|node| node.renewed.is_none()) {
-            let reason = "no lease of the control plane is in it, so it can't be told";
+            let reason = "it contains no control plane lease to tell the order from";
             return Err(Outcome::could_not_look(
                 scene.node.place(&self.before),
                 reason,
@@ -89,7 +89,7 @@ impl Probe for RestoreOrderProbe {
     }
 }
 
-/// What one node tells.
+/// The timeline of one node.
 #[derive(Debug, Clone)]
 struct Seen {
     node: String,
@@ -142,7 +142,7 @@ impl Seen {
     }
 }
 
-/// On which node the order was wrong, and what tells so; `None` if it was right.
+/// The node where the order was wrong, and the evidence. `None` if it was right.
 fn objection(seen: &[Seen]) -> Option<(&str, String)> {
     let first = seen.iter().min_by_key(|node| node.restored)?;
     let last = seen.iter().max_by_key(|node| node.restored)?;
@@ -158,11 +158,11 @@ fn objection(seen: &[Seen]) -> Option<(&str, String)> {
     }
     for node in seen {
         let (Some(api_server), Some(etcd)) = (node.api_server, node.etcd) else {
-            return Some((&node.node, "no API server, or no etcd, runs".into()));
+            return Some((&node.node, "the API server or etcd is not running".into()));
         };
         if api_server < etcd {
             let found = "the API server has been running since before the restored etcd was \
-                         started, and serves what its cache holds";
+                         started, and serves stale data from its cache";
             return Some((&node.node, found.into()));
         }
         if api_server < last.restored {
@@ -180,7 +180,7 @@ fn objection(seen: &[Seen]) -> Option<(&str, String)> {
 /// nothing changes later.
 fn restored_at(node: &Node<'_>, path: &str) -> Result<SystemTime> {
     let missing = || {
-        let found = "no directory as `snapshot restore` makes it";
+        let found = "no directory created by `snapshot restore`";
         Outcome::failed(node.place(path), found, EXPECTED)
     };
     // It is called after its term, 1, and its index: one entry for each member.
@@ -300,6 +300,6 @@ mod tests {
 
         let mut seen = right();
         seen[2].api_server = None;
-        assert_eq!(said(&seen), "c: no API server, or no etcd, runs");
+        assert_eq!(said(&seen), "c: the API server or etcd is not running");
     }
 }

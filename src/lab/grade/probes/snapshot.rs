@@ -1,4 +1,4 @@
-//! Opens the file that is said to be a snapshot.
+//! The `snapshot` probe, and access to snapshots for other probes.
 
 use std::{
     fs::File,
@@ -22,7 +22,7 @@ use crate::{
 /// `snapshot save` appends the SHA-256 of everything before it (etcd 3.5
 /// `server/etcdserver/api/v3rpc/maintenance.go`).
 const CHECKSUM_BYTES: u64 = 32;
-const EXPECTED: &str = "a snapshot as `etcdctl snapshot save` writes it";
+const EXPECTED: &str = "a snapshot written by `etcdctl snapshot save`";
 
 /// Checks that a file is an intact etcd snapshot.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -77,12 +77,12 @@ impl Probe for SnapshotProbe {
             .value(KUBE_SYSTEM)
             .is_some_and(|stored| stored_uid_is(stored, &scene.facts.kube_system_uid));
         if self.this_cluster.unwrap_or(scene.has_kubernetes) && !own {
-            let found = "an intact snapshot, but of another cluster";
+            let found = "an intact snapshot, but from another cluster";
             return Err(Outcome::failed(place, found, "a snapshot of this cluster"));
         }
         if self.since_start && keyspace.revision < scene.facts.revision {
             let found = format!(
-                "a snapshot of revision {}, older than this lab (revision {})",
+                "a snapshot at revision {}, older than this lab (revision {})",
                 keyspace.revision, scene.facts.revision
             );
             return Err(Outcome::failed(
@@ -93,7 +93,7 @@ impl Probe for SnapshotProbe {
         }
         keys_are_as_asked(&place, &keyspace, &self.holds, &self.lacks)?;
         Ok(Outcome::passed(format!(
-            "an intact snapshot of revision {}",
+            "an intact snapshot at revision {}",
             keyspace.revision
         )))
     }
@@ -102,17 +102,17 @@ impl Probe for SnapshotProbe {
 /// Reads an intact snapshot.
 ///
 /// # Errors
-/// What is wrong with it, as an outcome.
+/// An outcome that says why it is not an intact snapshot.
 pub fn read(node: &Node<'_>, path: &str, interest: &[String]) -> Result<Keyspace> {
     let tx = open(node, path)?;
     let failed = |found| Outcome::failed(node.place(path), found, EXPECTED);
     keyspace::read(&tx, interest).map_err(failed)
 }
 
-/// Reads what `snapshot status` prints of an intact snapshot: its hash and revision.
+/// The hash and revision that `snapshot status` prints for an intact snapshot.
 ///
 /// # Errors
-/// What is wrong with it, as an outcome.
+/// An outcome that says why it is not an intact snapshot.
 pub fn status(node: &Node<'_>, path: &str) -> Result<(u32, i64)> {
     let tx = open(node, path)?;
     let failed = |found| Outcome::failed(node.place(path), found, EXPECTED);
@@ -125,7 +125,7 @@ pub fn status(node: &Node<'_>, path: &str) -> Result<(u32, i64)> {
 fn open(node: &Node<'_>, path: &str) -> Result<ReadTx> {
     let place = node.place(path);
     let failed = |found: String| Outcome::failed(&place, found, EXPECTED);
-    // A link is no copy: it changes with what it points at, or goes with it.
+    // A link is not a backup: it changes or disappears with its target.
     if node.is_link(path) {
         return Err(failed("a symbolic link".into()));
     }
@@ -150,9 +150,9 @@ fn open(node: &Node<'_>, path: &str) -> Result<ReadTx> {
         let what = guess(&file).map_or_else(
             || match error {
                 bolt::Error::Invalid { .. } => {
-                    format!("{length} bytes that are no database of etcd")
+                    format!("{length} bytes that are not an etcd database")
                 }
-                error => format!("{length} bytes that are no database of etcd ({error})"),
+                error => format!("{length} bytes that are not an etcd database ({error})"),
             },
             str::to_owned,
         );
@@ -166,7 +166,7 @@ fn open(node: &Node<'_>, path: &str) -> Result<ReadTx> {
     // Before the sum is computed: a file may claim any length.
     let whole = db.size_bytes() + CHECKSUM_BYTES;
     if length != whole {
-        let found = format!("a file of {length} bytes whose database makes a snapshot of {whole}");
+        let found = format!("a file of {length} bytes instead of the snapshot's {whole}");
         return Err(failed(found));
     }
     if !checksum_holds(&file, length - CHECKSUM_BYTES).map_err(blind)? {
@@ -217,7 +217,7 @@ fn checksum_holds(file: &File, length: u64) -> io::Result<bool> {
     Ok(hash.finalize()[..] == stored)
 }
 
-/// What a file that is no database looks like.
+/// Guesses the type of a file that is not a database.
 fn guess(mut file: &File) -> Option<&'static str> {
     let mut head = [0; 512];
     let read = file.read(&mut head).ok()?;

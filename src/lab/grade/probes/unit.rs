@@ -1,4 +1,4 @@
-//! Judges a unit of the node's init.
+//! The `unit` probe.
 
 use lab_format::{Cluster, Table};
 use sandbox::Exec;
@@ -62,10 +62,10 @@ impl Probe for UnitProbe {
                 return Err(Outcome::could_not_look(place, stdout.trim()));
             }
             Some(Ran::TooLong(_)) => {
-                return Err(Outcome::could_not_look(place, "the node's init is silent"));
+                return Err(Outcome::could_not_look(place, "systemd did not answer"));
             }
             Some(Ran::Not(reason)) => return Err(Outcome::could_not_look(place, reason)),
-            None => return Err(Outcome::could_not_look(place, "nobody was asked")),
+            None => return Err(Outcome::could_not_look(place, "systemctl was not run")),
         };
         let state = |name: &str| {
             let line = text.lines().find_map(|line| line.strip_prefix(name));

@@ -1,14 +1,14 @@
-//! What an answer means, against what is true. Written forms don't count: `v3.5.16` is
-//! `3.5.16`, `2.7 MB` is 2,700,123 bytes, URLs come in any order.
+//! Compares an answer with the correct one by meaning: `v3.5.16` equals `3.5.16`, `2.7 MB` equals
+//! 2,700,123 bytes, and URLs can be in any order.
 
 use std::collections::BTreeSet;
 
-/// What is true now.
+/// The correct answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Truth {
     Text(String),
     Number(i64),
-    /// A path; a slash at its end is no matter.
+    /// A path, with or without a trailing slash.
     Path(String),
     Version(String),
     /// All of these words, in any order.
@@ -29,15 +29,15 @@ pub enum Truth {
     Deployment {
         is_pod: bool,
     },
-    /// What `snapshot status` prints of a snapshot, in any form. The revision alone may
-    /// be the count of keys in the table of another.
+    /// The output of `snapshot status`, in any format. The revision alone is not enough, because it
+    /// could match another snapshot's key count.
     Status {
         hash: u32,
         revision: i64,
     },
 }
 
-/// A size may be off by so many percent: it was read a while ago, and etcdctl rounds.
+/// The tolerance for sizes: the database keeps growing, and etcdctl rounds.
 const SIZE_PERCENT: i64 = 15;
 
 /// The answer after `label` and a colon, an equals sign or white space; the last one
@@ -121,26 +121,26 @@ fn shown(answer: &str) -> String {
 }
 
 impl Truth {
-    /// What was asked for. It does not give the answer away.
+    /// Describes what was expected without revealing the answer.
     pub fn asked(&self) -> String {
         match self {
-            Self::Text(_) => "the value as it is now".into(),
-            Self::Number(_) => "the number as it is now".into(),
+            Self::Text(_) => "the current value".into(),
+            Self::Number(_) => "the current number".into(),
             Self::Path(_) => "the path that the running etcd uses".into(),
             Self::Version(_) => "the version of the running etcd".into(),
-            Self::Words(_) => "the words as the running etcd has them".into(),
+            Self::Words(_) => "the names that etcd reports".into(),
             Self::Urls(all) => match all.len() {
-                1 => "the URL as the running etcd has it".into(),
-                count => format!("all {count} URLs as the running etcd has them"),
+                1 => "the URL that etcd reports".into(),
+                count => format!("all {count} URLs that etcd reports"),
             },
             Self::Ids(all) => match all.len() {
-                1 => "the ID as the running etcd has it".into(),
-                count => format!("all {count} IDs as the running etcd has them"),
+                1 => "the ID that etcd reports".into(),
+                count => format!("all {count} IDs that etcd reports"),
             },
-            Self::OneMember { .. } => "the member that leads now".into(),
-            Self::Sizes(_) => "the size of the database as it is now".into(),
-            Self::Lines(all) => format!("exactly the {} keys that are there now", all.len()),
-            Self::Status { .. } => "what `snapshot status` prints of this snapshot".into(),
+            Self::OneMember { .. } => "the current leader".into(),
+            Self::Sizes(_) => "the current size of the database".into(),
+            Self::Lines(all) => format!("exactly the {} keys that exist now", all.len()),
+            Self::Status { .. } => "the output of `snapshot status` for this snapshot".into(),
             Self::Deployment { .. } => "how the running etcd is started".into(),
         }
     }
@@ -182,7 +182,7 @@ pub fn objection(truth: &Truth, answer: &str) -> Option<String> {
         }
         Truth::Sizes(sizes) => {
             let Some(given) = bytes(&unquoted(answer)) else {
-                return Some(format!("{}, which is no size", shown(answer)));
+                return Some(format!("{}, which is not a size", shown(answer)));
             };
             sizes.iter().any(|size| {
                 let size = *size as f64;
@@ -196,10 +196,10 @@ pub fn objection(truth: &Truth, answer: &str) -> Option<String> {
             };
             // Tables tell the hash in base 16, JSON and fields in base 10.
             if !has(&format!("{hash:x}")) && !has(&hash.to_string()) {
-                return Some(format!("nothing with the hash {hash:x}"));
+                return Some(format!("no mention of the hash {hash:x}"));
             }
             return (!has(&revision.to_string()))
-                .then(|| format!("nothing with the revision {revision}"));
+                .then(|| format!("no mention of the revision {revision}"));
         }
         Truth::Lines(all) => return lines_objection(all, answer),
         Truth::Deployment { is_pod } => {
@@ -241,12 +241,12 @@ fn lines_objection(all: &[String], answer: &str) -> Option<String> {
     if let Some(first) = missing.first() {
         let count = missing.len();
         return Some(format!(
-            "{count} of {} keys are missing, {first} among them",
+            "{count} of {} keys are missing, including {first}",
             wanted.len()
         ));
     }
     let extra = given.difference(&wanted).next()?;
-    Some(format!("`{extra}` is no key that is there"))
+    Some(format!("`{extra}` is not one of the keys"))
 }
 
 #[cfg(test)]
@@ -342,6 +342,6 @@ mod tests {
     fn what_lacks_is_counted() {
         let all = Truth::Lines(vec!["/a".into(), "/b".into(), "/c".into()]);
         let found = objection(&all, "/b\n").unwrap();
-        assert_eq!(found, "2 of 3 keys are missing, /a among them");
+        assert_eq!(found, "2 of 3 keys are missing, including /a");
     }
 }

@@ -1,4 +1,4 @@
-//! Compares what a learner wrote down with what is true now.
+//! The `answer` probe.
 
 mod compare;
 
@@ -183,12 +183,12 @@ async fn truth(scene: &Scene<'_>, probe: &AnswerProbe) -> Result<Truth> {
     }
 }
 
-/// What the running process says by the flags that it was started with.
+/// Facts that come from the flags of the running etcd.
 fn of_process(scene: &Scene<'_>, fact: Fact) -> Result<Truth> {
-    let place = format!("the processes of {}", scene.node.name);
+    let place = format!("the processes on {}", scene.node.name);
     let all = process::all(scene, &place)?;
     let Some(etcd) = process::newest(&all, "etcd") else {
-        return Err(Outcome::could_not_look(place, "no etcd runs"));
+        return Err(Outcome::could_not_look(place, "etcd is not running"));
     };
     let words = process::words(etcd);
     let flag = |name: &str| flags::value_of(&words, name).map(str::to_owned);
@@ -212,7 +212,10 @@ fn of_process(scene: &Scene<'_>, fact: Fact) -> Result<Truth> {
     };
     match value {
         Some(path) => Ok(Truth::Path(path)),
-        None => Err(Outcome::could_not_look(place, "etcd runs without the flag")),
+        None => Err(Outcome::could_not_look(
+            place,
+            "etcd is running without that flag",
+        )),
     }
 }
 
@@ -228,11 +231,7 @@ async fn of_keys(scene: &Scene<'_>, probe: &AnswerProbe) -> Result<Truth> {
     let found = scene.etcd.get(scene.address, &probe.of).await;
     let Some(pair) = found.map_err(|reason| blind(scene, reason))? else {
         let found = format!("there is no key {}", probe.of);
-        return Err(Outcome::failed(
-            "etcd",
-            found,
-            "the key that is asked about",
-        ));
+        return Err(Outcome::failed("etcd", found, "the key from the task"));
     };
     Ok(match probe.fact {
         Fact::ModRevision => Truth::Number(pair.mod_revision),
@@ -246,7 +245,7 @@ async fn of_object(scene: &Scene<'_>, probe: &AnswerProbe) -> Result<Truth> {
     let place = probe.of.clone();
     let (kind, name) = probe.of.split_once('/').unwrap_or((&probe.of, ""));
     let Some(resource) = kube_api::resources::Registry::builtin().by_name(kind) else {
-        let reason = format!("the lab names no known kind: {kind}");
+        let reason = format!("the lab uses an unknown kind: {kind}");
         return Err(Outcome::could_not_look(place, reason));
     };
     let found = scene.api.get(&resource.path(&probe.namespace, name)).await;
@@ -293,7 +292,7 @@ async fn of_cluster(scene: &Scene<'_>, fact: Fact) -> Result<Truth> {
             let status = scene.etcd.status(scene.address).await;
             let leader = status.map_err(|reason| blind(scene, reason))?.leader;
             let Some(member) = all.iter().find(|one| one.id == leader) else {
-                return Err(blind(scene, "there is no leader just now"));
+                return Err(blind(scene, "there is currently no leader"));
             };
             Truth::OneMember {
                 id: leader,
@@ -319,10 +318,7 @@ async fn of_cluster(scene: &Scene<'_>, fact: Fact) -> Result<Truth> {
             }
             if fact == Fact::SilentMembers {
                 return match silent.is_empty() {
-                    true => Err(blind(
-                        scene,
-                        "every member answers now, so nobody is silent",
-                    )),
+                    true => Err(blind(scene, "all members are answering now")),
                     false => Ok(Truth::Words(silent)),
                 };
             }
@@ -331,8 +327,8 @@ async fn of_cluster(scene: &Scene<'_>, fact: Fact) -> Result<Truth> {
     })
 }
 
-/// What a member may be called: its name, its addresses, and its client URLs, on its own node
-/// and by the nodes' names as well.
+/// All accepted names for a member: its name, addresses and client URLs, including those that use a
+/// node name or localhost.
 fn names_of(scene: &Scene<'_>, member: &Member) -> Vec<String> {
     let mut names = vec![member.name.clone()];
     for url in &member.client_ur_ls {
