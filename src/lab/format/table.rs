@@ -85,9 +85,9 @@ impl Table<'_> {
         diagnostics.add(code, span.cloned().unwrap_or(0..0), message, label);
     }
 
-    /// Reports `path`, the value of `key`, unless it is absolute or empty.
+    /// Reports `path`, the value of `key`, unless it is absolute.
     pub fn require_absolute(&self, key: &str, path: &str) {
-        if !path.is_empty() && !path.starts_with('/') {
+        if !path.starts_with('/') {
             let message = format!("`{path}` is not an absolute path");
             let label = "expected a path on the node, starting with /";
             self.error(key, "lab::path", &message, label);

@@ -499,6 +499,8 @@ fn errors_neither_hide_nor_cause_others() {
             "{ members = 99999999999999999999 }",
             "out-of-range 99999999999999999999",
         ),
+        ("{ history = '', order = [] }", "path ''"),
+        ("{ file = '', exists = false }", "path ''"),
         ("{ history = [], order = [{}] }", "path []; event {}"),
     ] {
         let text = format!("{GOOD}[[task]]\nid = 'two'\ntext = 'x'\ncheck = [{checks}]");

@@ -59,7 +59,9 @@ impl Probe for CertificateProbe {
 
     fn validate(&self, table: &Table<'_>, _: Cluster) {
         table.require_absolute(Self::KEY, &self.path);
-        table.require_absolute("private_key", &self.private_key);
+        if !self.private_key.is_empty() {
+            table.require_absolute("private_key", &self.private_key);
+        }
     }
 
     async fn check(&self, scene: &Scene<'_>) -> Result {
