@@ -15,6 +15,8 @@ mod init;
 mod machine;
 mod netlink;
 mod node;
+mod paths;
+mod process;
 mod procps;
 mod relay;
 mod remove;
@@ -23,11 +25,13 @@ mod ssh;
 mod su;
 mod sudo;
 mod sys;
+mod userns;
 mod window;
 
 pub mod container;
 
 use std::ffi::OsString;
+use std::path::Path;
 use std::process::ExitCode;
 
 pub use error::{Error, Preflight, Result};
@@ -42,11 +46,35 @@ pub fn run_internal(args: Vec<OsString>) -> ExitCode {
     match args.first().and_then(|word| word.to_str()) {
         Some("sandbox-fabric") => fabric::run_supervisor(),
         Some("sandbox-init") => init::run(&args),
-        Some("sandbox-enter") => enter::run(&args),
+        Some("sandbox-enter") => run_enter(&args),
         Some("sandbox-container") => container::run_shim(&args),
         _ => {
             eprintln!("this is an internal command of kubedrill");
             ExitCode::FAILURE
+        }
+    }
+}
+
+/// The applet `sandbox-enter`.
+fn run_enter(args: &[OsString]) -> ExitCode {
+    let outcome = match args.get(1).and_then(|word| word.to_str()) {
+        Some("try") => return fabric::trial(),
+        Some("remove") if args.len() == 3 => {
+            return remove::remove_inside(Path::new(&args[2]));
+        }
+        Some("network") => enter::enter_network(&args[2..]),
+        Some("exec") => enter::exec_request(&args[2..]),
+        Some("sshd") => ssh::serve(),
+        _ => {
+            eprintln!("sandbox-enter is an internal command of kubedrill");
+            return ExitCode::FAILURE;
+        }
+    };
+    match outcome {
+        Ok(code) => ExitCode::from(code),
+        Err(error) => {
+            eprintln!("{error}");
+            ExitCode::from(125)
         }
     }
 }

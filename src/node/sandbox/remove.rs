@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Command;
 
-use crate::fabric::in_user_namespace;
+use crate::userns::in_user_namespace;
 
 /// Deletes a directory recursively, without following symlinks. Fixes the permissions of
 /// inaccessible directories first: an overlay's work directory has mode 000.
@@ -49,7 +49,7 @@ pub(crate) fn remove_as_root(path: &Path) -> io::Result<()> {
 /// `sandbox-enter remove PATH`.
 pub(crate) fn remove_inside(path: &Path) -> std::process::ExitCode {
     let outcome = in_user_namespace(nix::sched::CloneFlags::empty(), || {
-        crate::enter::become_root()
+        crate::userns::become_root()
             .and_then(|()| remove_tree(path))
             .map_err(|error| ("remove the tree", error.to_string()))
     });

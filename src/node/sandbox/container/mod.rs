@@ -24,7 +24,7 @@ use tokio::io::unix::AsyncFd;
 
 use crate::enter::{self, Target};
 use crate::error::{Context as _, Error, Result};
-use crate::fabric::Process;
+use crate::process::Process;
 use crate::spec::{Exec, File};
 use crate::sys;
 use shim::Report;
@@ -327,7 +327,7 @@ impl Container {
             cwd: spec.cwd,
         };
         enter::command(
-            Path::new(crate::node::PROGRAM),
+            Path::new(crate::paths::PROGRAM),
             &enter::Request {
                 target,
                 exec,
@@ -376,7 +376,7 @@ fn watch(pidfd: OwnedFd) -> io::Result<AsyncFd<OwnedFd>> {
 }
 
 fn launch(id: &str) -> Result<()> {
-    let output = Command::new(crate::node::PROGRAM)
+    let output = Command::new(crate::paths::PROGRAM)
         .arg0("kubedrill")
         .args(["sandbox-container", id])
         .stdin(Stdio::null())

@@ -22,7 +22,7 @@ use super::log::Lines;
 use super::{ContainerSpec, Exited, Files, Running, root};
 use crate::enter::{self, DEFAULT_PATH, User};
 use crate::error::{Context as _, Error, Result};
-use crate::fabric::Process;
+use crate::process::Process;
 use crate::sys;
 
 /// The shim's report on starting the container.

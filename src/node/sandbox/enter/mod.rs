@@ -11,16 +11,16 @@ use std::os::fd::{AsFd as _, OwnedFd};
 use std::os::unix::ffi::{OsStrExt as _, OsStringExt as _};
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
-use std::process::{Command, ExitCode};
+use std::process::Command;
 
 use nix::sched::{CloneFlags, setns};
-use nix::unistd::{Gid, Uid};
 use serde::{Deserialize, Serialize};
 
 use crate::error::{Context as _, Error, Result};
-use crate::fabric::Process;
+use crate::process::Process;
 use crate::spec::Exec;
 use crate::sys;
+use crate::userns::become_root;
 
 pub(crate) use relay::{RawMode, wait_status, window_size};
 pub(crate) use user::User;
@@ -62,40 +62,6 @@ pub(crate) struct Request {
     pub(crate) window: Option<i32>,
 }
 
-/// Switches to UID and GID 0 of the current user namespace, without supplementary groups.
-pub(crate) fn become_root() -> io::Result<()> {
-    // The kernel forbids this if only one group is mapped, but then it doesn't matter.
-    let _ = nix::unistd::setgroups(&[]);
-    let (uid, gid) = (Uid::from_raw(0), Gid::from_raw(0));
-    nix::unistd::setresgid(gid, gid, gid)?;
-    nix::unistd::setresuid(uid, uid, uid)?;
-    Ok(())
-}
-
-/// The applet `sandbox-enter`.
-pub(crate) fn run(args: &[OsString]) -> ExitCode {
-    let outcome = match args.get(1).and_then(|word| word.to_str()) {
-        Some("try") => return crate::fabric::trial(),
-        Some("remove") if args.len() == 3 => {
-            return crate::remove::remove_inside(Path::new(&args[2]));
-        }
-        Some("network") => enter_network(&args[2..]),
-        Some("exec") => exec_request(&args[2..]),
-        Some("sshd") => crate::ssh::serve(),
-        _ => {
-            eprintln!("sandbox-enter is an internal command of kubedrill");
-            return ExitCode::FAILURE;
-        }
-    };
-    match outcome {
-        Ok(code) => ExitCode::from(code),
-        Err(error) => {
-            eprintln!("{error}");
-            ExitCode::from(125)
-        }
-    }
-}
-
 /// Opens a namespace of a process.
 fn namespace(process: Process, kind: &str) -> Result<OwnedFd> {
     fs::File::open(format!("/proc/{}/ns/{kind}", process.pid))
@@ -112,7 +78,7 @@ fn gone() -> Error {
 }
 
 /// `network JSON PROGRAM [ARGUMENT…]`: the fabric's network, the host's files.
-fn enter_network(args: &[OsString]) -> Result<u8> {
+pub(crate) fn enter_network(args: &[OsString]) -> Result<u8> {
     let usage = || Error::Child("sandbox-enter network: missing arguments".to_owned());
     let inside = args
         .first()
@@ -140,7 +106,7 @@ fn enter_network(args: &[OsString]) -> Result<u8> {
 }
 
 /// `exec JSON`.
-fn exec_request(args: &[OsString]) -> Result<u8> {
+pub(crate) fn exec_request(args: &[OsString]) -> Result<u8> {
     let json = args.first().map(|json| json.as_bytes()).unwrap_or_default();
     let request: Request = serde_json::from_slice(json).context("read the request")?;
     // This process can reach the host, so processes in the target must not be able to trace it.

@@ -20,6 +20,7 @@ use nix::unistd::Pid;
 use super::link::{Event, Link, Order};
 use crate::error::{Context as _, Error, Result};
 use crate::ids::IdMap;
+use crate::init::EXIT_REBOOT;
 use crate::netlink::Netlink;
 use crate::node::{self, Plan};
 use crate::spec::{FabricSpec, NodeSpec};
@@ -33,8 +34,6 @@ const STAGE: &str = "/tmp";
 const BOOT_LIMIT: Duration = Duration::from_secs(30);
 /// How long units may take to stop before a reboot.
 const STOP_LIMIT: Duration = Duration::from_secs(10);
-/// The exit status with which a node's init asks to be booted again.
-pub(crate) const EXIT_REBOOT: i32 = 3;
 
 struct Node {
     spec: NodeSpec,
@@ -92,7 +91,7 @@ fn start(spec: &FabricSpec, ids: &IdMap, link: &Link) -> Result<Netlink> {
     .context("make mounts private")?;
     // Open everything while we are still the invoking user: the lab's root may not have access.
     let opened = open_all(spec)?;
-    crate::enter::become_root().context("become root of the lab")?;
+    crate::userns::become_root().context("become root of the lab")?;
     sys::set_dumpable(true).context("set the dumpable flag")?;
     sys::die_with_parent().context("set the parent-death signal")?;
     let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC;

@@ -22,14 +22,13 @@ use std::time::{Duration, Instant};
 use crate::enter::{self, Request as EnterRequest, Target};
 use crate::error::{Context as _, Error, Preflight, Result};
 use crate::ids::IdMap;
+use crate::process::Process;
 use crate::spec::{Exec, FabricSpec, File};
 use crate::sys;
 
-pub(crate) use inside::EXIT_REBOOT;
 pub use look::Holder;
-pub(crate) use preflight::{in_user_namespace, trial};
+pub(crate) use preflight::trial;
 pub use processes::NodeProcess;
-pub(crate) use state::Process;
 use state::{NodeEntry, State};
 pub(crate) use supervisor::run as run_supervisor;
 use supervisor::{Answer, Request};

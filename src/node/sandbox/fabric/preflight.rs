@@ -6,15 +6,9 @@ use std::process::Command;
 
 use nix::mount::{MsFlags, mount};
 use nix::sched::CloneFlags;
-use nix::sys::wait::{WaitStatus, waitpid};
-use nix::unistd::Pid;
 
 use crate::error::{Error, Preflight};
-use crate::ids::IdMap;
-use crate::sys;
-
-/// The step of the trial in which users are mapped.
-const USER_MAP: &str = "write a user map";
+use crate::userns::{USER_MAP, in_user_namespace};
 
 fn setting(path: &str) -> Option<u64> {
     fs::read_to_string(format!("/proc/sys/{path}"))
@@ -127,57 +121,11 @@ fn try_all() -> Result<(), (String, String)> {
     in_user_namespace(namespaces, inside)
 }
 
-/// Calls `run` in a forked child with a lab's user map and the given new namespaces. The error is
-/// (step, reason).
-pub(crate) fn in_user_namespace(
-    namespaces: CloneFlags,
-    run: impl FnOnce() -> Result<(), (&'static str, String)>,
-) -> Result<(), (String, String)> {
-    use std::io::{Read as _, Write as _};
-    let failed = |step: &'static str| move |error: io::Error| (step.to_owned(), error.to_string());
-    let (ours, theirs) =
-        std::os::unix::net::UnixStream::pair().map_err(failed("create a socket"))?;
-    let namespaces = namespaces | CloneFlags::CLONE_NEWUSER;
-    let Some(pid) = sys::fork_into(namespaces).map_err(failed("user"))? else {
-        drop(ours);
-        let mut byte = [0];
-        let outcome = (&theirs)
-            .read_exact(&mut byte)
-            .map_err(|error| ("wait for a user map", error.to_string()))
-            .and_then(|()| run());
-        if let Err((step, reason)) = outcome {
-            let _ = write!(&theirs, "{step}\t{reason}");
-            std::process::exit(1);
-        }
-        std::process::exit(0);
-    };
-    drop(theirs);
-    let mapped = IdMap::choose()
-        .write(pid)
-        .and_then(|()| (&ours).write_all(b"g"));
-    let mut told = String::new();
-    if mapped.is_ok() {
-        let _ = (&ours).read_to_string(&mut told);
-    }
-    drop(ours);
-    let status = waitpid(Pid::from_raw(pid), None);
-    mapped.map_err(failed(USER_MAP))?;
-    match status {
-        Ok(WaitStatus::Exited(_, 0)) => Ok(()),
-        _ => {
-            let (step, reason) = told
-                .split_once('\t')
-                .unwrap_or(("finish the namespace check", &told));
-            Err((step.to_owned(), reason.to_owned()))
-        }
-    }
-}
-
 fn inside() -> Result<(), (&'static str, String)> {
     let flags = MsFlags::MS_REC | MsFlags::MS_PRIVATE;
     mount(None::<&str>, "/", None::<&str>, flags, None::<&str>)
         .map_err(|error| ("make mounts private", error.to_string()))?;
-    crate::enter::become_root().map_err(|error| ("become root of the lab", error.to_string()))?;
+    crate::userns::become_root().map_err(|error| ("become root of the lab", error.to_string()))?;
     mount(
         Some("tmpfs"),
         "/tmp",

@@ -21,9 +21,10 @@ use nix::unistd::Pid;
 use serde::{Deserialize, Serialize};
 
 use super::link::{Event, Link, Order};
-use super::state::{self, NodeEntry, Process, State};
+use super::state::{self, NodeEntry, State};
 use crate::error::{Context as _, Error, Result};
 use crate::ids::IdMap;
+use crate::process::Process;
 use crate::spec::FabricSpec;
 use crate::sys;
 

@@ -43,6 +43,12 @@ pub(crate) use journalctl::run as run_journalctl;
 pub(crate) use power::run as run_power;
 pub(crate) use systemctl::{run as run_systemctl, run_service};
 
+/// The exit status with which a node's init asks to be booted again.
+pub(crate) const EXIT_REBOOT: i32 = 3;
+
+/// The descriptor on which init tells the fabric that it is ready.
+pub(crate) const READY_FD: i32 = 3;
+
 /// The socket for sd_notify(3).
 pub(crate) const NOTIFY_SOCKET: &str = "/run/systemd/notify";
 /// How long services may take to stop when the node goes down.
@@ -135,7 +141,7 @@ fn serve() -> Result<u8> {
         sshd: start_sshd(),
     };
     init.manager.start_enabled();
-    if let Ok(fd) = sys::inherited(crate::node::READY_FD) {
+    if let Ok(fd) = sys::inherited(READY_FD) {
         let _ = fs::File::from(fd).write_all(b"r");
     }
     loop {
@@ -144,11 +150,7 @@ fn serve() -> Result<u8> {
             && (init.manager.all_stopped() || Instant::now() >= limit)
         {
             end_all();
-            let code = if reboot {
-                crate::fabric::EXIT_REBOOT
-            } else {
-                0
-            };
+            let code = if reboot { EXIT_REBOOT } else { 0 };
             return Ok(code as u8);
         }
     }
@@ -158,7 +160,7 @@ fn serve() -> Result<u8> {
 fn start_sshd() -> Option<(i32, Instant)> {
     use std::os::unix::process::CommandExt as _;
     let null = || std::process::Stdio::null();
-    let child = std::process::Command::new(crate::node::PROGRAM)
+    let child = std::process::Command::new(crate::paths::PROGRAM)
         .arg0("sshd")
         .args(["sandbox-enter", "sshd"])
         .stdin(null())

@@ -16,19 +16,14 @@ use nix::sched::{CloneFlags, unshare};
 use nix::unistd::{chdir, fchdir, pivot_root};
 
 use crate::error::{Context as _, Error, Result};
+use crate::init::READY_FD;
 use crate::netlink::Netlink;
+use crate::paths::{LIBRARY, PROGRAM};
 use crate::spec::{NodeSpec, Subnet};
 use crate::sys;
 
 pub(crate) use files::{applet_target, put};
 pub(crate) use mounts::{bind, ensure_dir, ensure_target, open_path, path_of, remount_bind};
-
-/// The directory of kubedrill and the replacement binaries on a node.
-pub(crate) const LIBRARY: &str = "/usr/local/lib/kubedrill";
-/// The program within [`LIBRARY`].
-pub(crate) const PROGRAM: &str = "/usr/local/lib/kubedrill/kubedrill";
-/// The descriptor on which init tells the fabric that it is ready.
-pub(crate) const READY_FD: i32 = 3;
 
 /// Everything needed to build a node.
 pub(crate) struct Plan<'a> {
@@ -173,7 +168,7 @@ fn enter_own_namespaces(plan: &Plan<'_>, channel: &OwnedFd) -> Result<()> {
     stream.write_all(b"u").context("ask for a user map")?;
     let mut byte = [0];
     std::io::Read::read_exact(&mut stream, &mut byte).context("wait for a user map")?;
-    crate::enter::become_root().context("become root of the node")?;
+    crate::userns::become_root().context("become root of the node")?;
     nix::unistd::sethostname(&plan.node.name).context("set the host name")?;
     let netlink = Netlink::open().context("open a netlink socket on the node")?;
     netlink.up("lo").context("bring up lo")?;

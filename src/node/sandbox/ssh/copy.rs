@@ -223,9 +223,9 @@ fn far_end(host: &str, words: &[&str]) -> Command {
         // Escape only spaces: as with scp, the remote shell expands `~` and `*`.
         .map(|word| word.replace(' ', "\\ "))
         .collect();
-    let mut command = Command::new(crate::node::PROGRAM);
+    let mut command = Command::new(crate::paths::PROGRAM);
     command
-        .args(["ssh", "-T", host, crate::node::PROGRAM, "scp"])
+        .args(["ssh", "-T", host, crate::paths::PROGRAM, "scp"])
         .arg(quoted.join(" "));
     command
 }

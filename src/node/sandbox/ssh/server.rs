@@ -140,7 +140,7 @@ fn command(hello: &Hello) -> Result<(Command, Option<UnixStream>)> {
         exec,
         window,
     };
-    let mut command = enter::command(Path::new(crate::node::PROGRAM), &request)?;
+    let mut command = enter::command(Path::new(crate::paths::PROGRAM), &request)?;
     if !hello.tty {
         return Ok((command, None));
     }
