@@ -189,7 +189,7 @@ impl Config {
             object::text(&config, "containerRuntimeEndpoint"),
             String::as_str,
         );
-        crate::crictl::check_socket(endpoint)
+        crate::paths::check_socket(endpoint)
             .map_err(|why| format!("failed to run Kubelet: {why}"))?;
         // Flags go before the file.
         let number = |key: &str, flag: &str, default: u16| match flags.get(flag) {

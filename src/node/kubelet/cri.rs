@@ -10,7 +10,7 @@ use tokio::{
     sync::mpsc,
 };
 
-use crate::{crictl::SOCKET, kubelet::Question};
+use crate::{kubelet::Question, paths::SOCKET};
 
 /// Serves for ever.
 pub async fn run(questions: mpsc::UnboundedSender<Question>) {

@@ -14,13 +14,12 @@ mod view;
 
 use std::{ffi::OsString, io::Write, process::ExitCode};
 
+use crate::paths::{SOCKET, check_socket};
 use args::{Args, Flag};
 use view::View;
 
 /// The version whose flags and tables these are.
 const VERSION: &str = "v1.32.0";
-/// Where containerd listens; here the kubelet does.
-pub const SOCKET: &str = "/run/containerd/containerd.sock";
 
 /// Why a command came to nothing: what is printed after `FATA[0000] `.
 type Fatal = String;
@@ -248,21 +247,4 @@ fn check_endpoint(global: &Args) -> Result<(), Fatal> {
         .or_else(|| std::env::var("CONTAINER_RUNTIME_ENDPOINT").ok())
         .or(from_file);
     check_socket(endpoint.as_deref().unwrap_or_default())
-}
-
-/// Whether an endpoint is the node's; empty is.
-///
-/// # Errors
-/// What clients of the runtime say where nothing listens.
-pub fn check_socket(endpoint: &str) -> Result<(), String> {
-    let path = endpoint.strip_prefix("unix://").unwrap_or(endpoint);
-    let real = path.strip_prefix("/var").unwrap_or(path);
-    if path.is_empty() || real == SOCKET {
-        return Ok(());
-    }
-    Err(format!(
-        "validate service connection: validate CRI v1 runtime API for endpoint {endpoint:?}: rpc \
-         error: code = Unavailable desc = connection error: desc = \"transport: Error while \
-         dialing: dial unix {path}: connect: no such file or directory\""
-    ))
 }

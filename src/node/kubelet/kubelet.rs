@@ -5,7 +5,6 @@ mod mirror;
 
 use std::{
     collections::{HashMap, HashSet},
-    path::PathBuf,
     time::Duration,
 };
 
@@ -501,9 +500,4 @@ fn path(pod: &Value) -> String {
         object::namespace(pod),
         object::name(pod)
     )
-}
-
-/// Where Pods' logs are.
-pub fn log_dir() -> PathBuf {
-    "/var/log/pods".into()
 }

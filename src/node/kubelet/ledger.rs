@@ -313,7 +313,7 @@ fn remove_containers(record: &Record) {
 /// The directory of a Pod's logs.
 pub fn log_dir(metadata: &Value) -> PathBuf {
     let text = |key: &str| object::text(metadata, key);
-    crate::kubelet::log_dir().join(format!(
+    crate::paths::log_dir().join(format!(
         "{}_{}_{}",
         text("namespace"),
         text("name"),

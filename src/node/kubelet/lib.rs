@@ -17,6 +17,7 @@ mod ledger;
 mod log;
 mod manifest;
 mod node;
+mod paths;
 mod pods;
 mod probe;
 mod server;
@@ -109,7 +110,7 @@ async fn run(config: Config) -> ExitCode {
     let shared = Shared {
         told,
         recorder: events::Recorder::new(client.clone(), &config.node),
-        logs: kubelet::log_dir(),
+        logs: paths::log_dir(),
         address: config.address.to_string(),
     };
     let ledger = Ledger::open(ledger::PATH.into());

@@ -115,7 +115,7 @@ fn path(target: &Target, run: u32) -> PathBuf {
         object::name(pod),
         object::uid(pod)
     );
-    crate::kubelet::log_dir()
+    crate::paths::log_dir()
         .join(dir)
         .join(&target.container.name)
         .join(format!("{run}.log"))
