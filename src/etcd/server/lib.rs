@@ -2,11 +2,16 @@
 
 #![forbid(unsafe_code)]
 
+mod answer;
+mod clock;
+mod error;
 pub mod flags;
 pub mod http;
 pub mod log;
 mod measures;
 pub mod metrics;
+mod network;
+mod progress;
 mod raft;
 mod rpc;
 mod run;
@@ -16,6 +21,7 @@ pub mod size;
 pub mod tls;
 mod token;
 pub mod transport;
+mod v2_stats;
 pub mod version;
 
 pub use run::run;

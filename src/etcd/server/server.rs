@@ -7,26 +7,21 @@ mod apply;
 mod auth;
 mod background;
 mod bootstrap;
-mod clock;
 mod cluster;
 mod cluster_log;
 mod config;
 mod corruption;
 pub(crate) mod downgrade;
-mod error;
 mod inbox;
 mod kv;
 mod lease;
 mod maintenance;
-mod network;
-pub(crate) mod progress;
 mod reads;
 mod snapshots;
 mod start;
 #[cfg(test)]
 mod tests;
 mod v2;
-pub(crate) mod v2_stats;
 
 use std::{
     sync::{Arc, OnceLock},
@@ -39,20 +34,20 @@ use tokio::sync::{Notify, mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 use wire::etcdserverpb::ResponseHeader;
 
-pub use auth::Caller;
-pub use clock::{Clock, SystemClock};
-pub use config::{AutoCompaction, ClusterState, Config};
-pub use error::EtcdError;
-pub use network::{
+pub use crate::clock::{Clock, SystemClock};
+pub use crate::error::EtcdError;
+pub use crate::network::{
     BoxFuture, Identity, IncomingSnapshot, Network, PeerClient, PeerMembers, PeerVersions,
     RaftInbox, SnapshotSource, Transport,
 };
+pub use crate::v2_stats::FollowerStats;
+pub use auth::Caller;
+pub use config::{AutoCompaction, ClusterState, Config};
 pub(crate) use v2::Refused;
-pub use v2_stats::FollowerStats;
 
+use crate::progress::{Progress, RequestIds, Waiters};
 use crate::raft::events::{Event, RaftStatus};
 use crate::token::Tokens;
-use progress::{Progress, RequestIds, Waiters};
 
 /// The etcd version that this member reports and is compatible with.
 pub const VERSION: &str = "3.5.16";
@@ -81,7 +76,7 @@ struct Inner {
     /// Notified when a compaction is scheduled.
     compaction: Notify,
     snapshotter: wal::Snapshotter,
-    v2_stats: Arc<v2_stats::Stats>,
+    v2_stats: Arc<crate::v2_stats::Stats>,
     /// True after the member has published its name and client URLs.
     ready: watch::Sender<bool>,
     /// Why the member stopped by itself, if it did.

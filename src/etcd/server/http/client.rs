@@ -7,9 +7,9 @@ use http::{HeaderValue, Method, StatusCode, header};
 use tower::ServiceExt;
 
 use super::{
-    answer, gateway::Gateway, gauges, grpc_counts, health, peer::version, serve::Remote,
-    v2::V2Handler,
+    gateway::Gateway, gauges, grpc_counts, health, peer::version, serve::Remote, v2::V2Handler,
 };
+use crate::answer;
 use crate::{metrics, server::Server};
 
 /// What a client port serves.

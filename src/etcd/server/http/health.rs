@@ -7,7 +7,7 @@ use bytes::Bytes;
 use http::{Method, StatusCode};
 use wire::etcdserverpb::{AlarmType, RangeRequest};
 
-use super::answer;
+use crate::answer;
 use crate::{
     metrics,
     server::{Caller, EtcdError, Refused, Server},

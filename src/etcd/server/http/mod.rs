@@ -1,6 +1,5 @@
 //! The HTTP listeners and handlers.
 
-pub mod answer;
 pub mod client;
 pub mod gateway;
 pub mod gauges;

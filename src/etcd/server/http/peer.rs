@@ -10,7 +10,7 @@ use http_body_util::{BodyExt, Limited};
 use prost::Message;
 use wire::etcdserverpb::{LeaseKeepAliveRequest, LeaseKeepAliveResponse};
 
-use super::answer;
+use crate::answer;
 use crate::{
     server::{EtcdError, Server},
     transport::{LeaseInternalRequest, LeaseInternalResponse, RaftTransport},

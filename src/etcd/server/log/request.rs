@@ -16,9 +16,9 @@ use wire::etcdserverpb::{self as pb, InternalRaftRequest, request_op, response_o
 
 use super::field;
 use crate::{
+    error::EtcdError,
     measures::Took,
     schema::{Field, Schema},
-    server::EtcdError,
 };
 
 /// Logs an applied entry if it was slow or failed.

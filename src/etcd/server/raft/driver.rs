@@ -20,7 +20,7 @@ use super::{
     events::{ApplyJob, Done, Event, Outlets, RaftStatus},
     memory::MemoryLog,
 };
-use crate::server::{EtcdError, progress::Outcome};
+use crate::{error::EtcdError, progress::Outcome};
 
 /// Maximum size of a batch of proposals, in bytes.
 const MAX_PROPOSED: usize = 1 << 20;

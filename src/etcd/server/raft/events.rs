@@ -8,8 +8,9 @@ use tokio::sync::{mpsc, oneshot};
 use wire::raftpb as pb;
 
 use super::disk::Job;
-use crate::server::{
-    Clock, Transport,
+use crate::{
+    clock::Clock,
+    network::Transport,
     progress::{Progress, Waiters},
     v2_stats::Stats,
 };

@@ -25,9 +25,9 @@ use super::{
     background::commit,
     cluster_log,
     maintenance::log_alarms,
-    progress::Outcome,
     snapshots::{self, DbSource},
 };
+use crate::progress::Outcome;
 use crate::{
     measures::{Took, While, measures},
     raft::{

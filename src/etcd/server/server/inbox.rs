@@ -6,10 +6,7 @@ use prost::Message as _;
 use tokio::sync::mpsc::error::TrySendError;
 use wire::raftpb::{Message, MessageType};
 
-use super::{
-    EtcdError, Inner,
-    network::{BoxFuture, IncomingSnapshot, RaftInbox},
-};
+use super::{BoxFuture, EtcdError, IncomingSnapshot, Inner, RaftInbox};
 use crate::raft::events::Event;
 
 /// How long the log is kept after a snapshot was sent, for the follower to catch up

@@ -13,10 +13,8 @@ use wire::{
     raftpb::ConfChange,
 };
 
-use super::{
-    Caller, EtcdError, Server,
-    progress::{Outcome, Waiter},
-};
+use super::{Caller, EtcdError, Server};
+use crate::progress::{Outcome, Waiter};
 use crate::{
     log,
     measures::{Took, While, measures},

@@ -8,10 +8,8 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use super::{
-    EtcdError,
-    progress::{Progress, RequestIds},
-};
+use super::EtcdError;
+use crate::progress::{Progress, RequestIds};
 use crate::{measures::measures, raft::events::Event};
 
 /// Retry interval for an unanswered read index request (`readIndexRetryTime`).

@@ -7,7 +7,7 @@ use mvcc::{Member, Membership, Store};
 use wal::v2store;
 use wire::raftpb as pb;
 
-use super::network::SnapshotSource;
+use crate::network::SnapshotSource;
 
 /// A snapshot of the state at this point of the log. Its data is the v2 store; the rest of
 /// the state is in the db.

@@ -20,9 +20,9 @@ use super::{
     auth::bcrypt_cost,
     bootstrap::{self, Boot},
     inbox::Inbox,
-    progress::{Progress, RequestIds, Waiters},
     reads::Reads,
 };
+use crate::progress::{Progress, RequestIds, Waiters};
 use crate::raft::{
     disk::{self, Disk},
     driver::Driver,
@@ -84,7 +84,7 @@ impl Server {
             reads,
             compaction: Notify::new(),
             snapshotter: boot.snapshotter.clone(),
-            v2_stats: Arc::new(super::v2_stats::Stats::new(boot.identity.member_id)),
+            v2_stats: Arc::new(crate::v2_stats::Stats::new(boot.identity.member_id)),
             ready: watch::Sender::new(false),
             failure: watch::Sender::new(None),
             stopping: CancellationToken::new(),

@@ -8,7 +8,8 @@ use mvcc::{Response, Wake, v2};
 use prost::Message as _;
 use wire::etcdserverpb as pb;
 
-use super::{EtcdError, Server, progress::Outcome};
+use super::{EtcdError, Server};
+use crate::progress::Outcome;
 use crate::raft::events::Event;
 
 /// How often the leader proposes a SYNC entry with the current time (`SyncTicker`).
@@ -30,6 +31,18 @@ impl From<v2::Error> for Refused {
 }
 
 impl Server {
+    /// The body of `/v2/stats/self`.
+    pub(crate) fn v2_self_stats(&self) -> String {
+        self.0.v2_stats.self_json(&self.0.config.name)
+    }
+
+    /// The body of `/v2/stats/leader`; `None` unless this member is the leader.
+    pub(crate) fn v2_leader_stats(&self) -> Option<String> {
+        let stats = &self.0.v2_stats;
+        self.is_leader()
+            .then(|| stats.leader_json(self.transport().follower_stats()))
+    }
+
     /// The wall clock as entries of the v2 API carry it.
     pub(crate) fn v2_now(&self) -> v2::Nanos {
         i64::try_from(self.0.clock.wall() * 1_000_000).unwrap_or(i64::MAX)

@@ -18,8 +18,7 @@ use super::{
     stream,
 };
 use crate::{
-    http::answer,
-    metrics,
+    answer, metrics,
     server::{EtcdError, IncomingSnapshot, Transport},
     version::{MIN_CLUSTER_VERSION, VERSION, major_minor},
 };

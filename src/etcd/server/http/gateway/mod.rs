@@ -13,7 +13,8 @@ use http_body_util::{BodyExt, Limited};
 use serde_json::Value;
 use tonic::Code;
 
-use super::{answer, client::call_grpc, serve::Remote};
+use super::{client::call_grpc, serve::Remote};
+use crate::answer;
 use crate::schema::{Method, Schema};
 use json::Json;
 

@@ -9,8 +9,8 @@ use wire::etcdserverpb as pb;
 
 use super::{V2Handler, auth::Asked, internal_error, json, refusal, refuse_method};
 use crate::{
+    answer,
     flags::url::Url,
-    http::answer,
     server::{Caller, EtcdError},
 };
 

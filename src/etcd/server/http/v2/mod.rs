@@ -13,7 +13,7 @@ use std::sync::{Arc, atomic::AtomicBool};
 use axum::{extract::Request, response::Response};
 use http::{HeaderName, HeaderValue, Method, StatusCode, header};
 
-use super::answer;
+use crate::answer;
 use crate::server::{EtcdError, Server};
 
 const AUTH: &str = "/v2/auth";

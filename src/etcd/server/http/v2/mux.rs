@@ -3,7 +3,7 @@
 use axum::{body::Body, extract::Request, response::Response};
 use http::{HeaderValue, Method, StatusCode, header};
 
-use crate::http::answer;
+use crate::answer;
 
 /// Percent-decodes a path; `None` if an escape is invalid.
 pub(super) fn decode(path: &str) -> Option<Vec<u8>> {

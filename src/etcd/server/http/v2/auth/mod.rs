@@ -12,7 +12,8 @@ use serde::de::DeserializeOwned;
 
 use super::{V2Handler, internal_error, json, refusal, refuse_method};
 use crate::{
-    http::{answer, serve::Remote},
+    answer,
+    http::serve::Remote,
     server::{EtcdError, Refused},
 };
 

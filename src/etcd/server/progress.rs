@@ -11,7 +11,7 @@ use std::{
 use mvcc::{Membership, Response};
 use tokio::sync::{oneshot, watch};
 
-use super::EtcdError;
+use crate::error::EtcdError;
 
 /// Numbers that the raft loop and the apply thread write and everyone reads.
 pub(crate) struct Progress {

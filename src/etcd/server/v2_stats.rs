@@ -9,8 +9,6 @@ use jiff::Timestamp;
 use parking_lot::Mutex;
 use serde::Serialize;
 
-use super::Server;
-
 /// Appends that rates are taken from.
 const SAMPLES: usize = 200;
 
@@ -219,21 +217,20 @@ struct Counts {
     success: u64,
 }
 
-impl Server {
+impl Stats {
     /// This member, as `/v2/stats/self` shows it.
-    pub(crate) fn v2_self_stats(&self) -> String {
-        let stats = &self.0.v2_stats;
-        let mut known = stats.known.lock();
+    pub(crate) fn self_json(&self, name: &str) -> String {
+        let mut known = self.known.lock();
         let (recv_pkg_rate, recv_bandwidth_rate) = known.received.1.per_second();
         let (send_pkg_rate, send_bandwidth_rate) = known.sent.1.per_second();
         mvcc::v2::as_go(&Own {
-            name: &self.0.config.name,
-            id: &stats.id,
+            name,
+            id: &self.id,
             state: match known.leads {
                 true => "StateLeader",
                 false => "StateFollower",
             },
-            start_time: stats.started,
+            start_time: self.started,
             leader_info: LeaderInfo {
                 leader: &known.leader,
                 uptime: uptime(known.leader_since.1.elapsed()),
@@ -248,23 +245,19 @@ impl Server {
         })
     }
 
-    /// The followers, as `/v2/stats/leader` shows them; `None` if this member does not lead.
-    pub(crate) fn v2_leader_stats(&self) -> Option<String> {
+    /// The body of `/v2/stats/leader`, given the followers by member ID.
+    pub(crate) fn leader_json(&self, followers: Vec<(u64, FollowerStats)>) -> String {
         #[derive(Serialize)]
         struct Led<'a> {
             leader: &'a str,
             followers: BTreeMap<String, Follower>,
         }
-        self.is_leader().then(|| {
-            mvcc::v2::as_go(&Led {
-                leader: &self.0.v2_stats.id,
-                followers: self
-                    .transport()
-                    .follower_stats()
-                    .into_iter()
-                    .map(|(id, stats)| (format!("{id:x}"), stats.shown()))
-                    .collect(),
-            })
+        mvcc::v2::as_go(&Led {
+            leader: &self.id,
+            followers: followers
+                .into_iter()
+                .map(|(id, stats)| (format!("{id:x}"), stats.shown()))
+                .collect(),
         })
     }
 }

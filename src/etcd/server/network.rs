@@ -11,7 +11,7 @@ use std::{
 
 use wire::raftpb::Message;
 
-use super::{EtcdError, FollowerStats};
+use crate::{error::EtcdError, v2_stats::FollowerStats};
 
 /// A boxed future, so that the traits here can be trait objects.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
