@@ -5,6 +5,8 @@
 
 use serde_json::{Map, Value};
 
+use crate::object::{list, text};
+
 /// Why a selector could not be read.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
@@ -374,6 +376,35 @@ fn field_text(object: &Value, field: &str) -> String {
         }
         _ => String::new(),
     }
+}
+
+/// A `LabelSelector` as the text of a query, sorted by key.
+pub fn selector_text(selector: &Value) -> String {
+    let labels = selector["matchLabels"].as_object().into_iter().flatten();
+    let mut parts: Vec<(&str, String)> = labels
+        .map(|(k, v)| {
+            (
+                k.as_str(),
+                format!("{k}={}", v.as_str().unwrap_or_default()),
+            )
+        })
+        .collect();
+    for rule in list(selector, "matchExpressions") {
+        let key = text(rule, "key");
+        let values = list(rule, "values").iter().filter_map(Value::as_str);
+        let mut values: Vec<&str> = values.collect();
+        values.sort_unstable();
+        let part = match text(rule, "operator") {
+            "In" => format!("{key} in ({})", values.join(",")),
+            "NotIn" => format!("{key} notin ({})", values.join(",")),
+            "Exists" => key.to_owned(),
+            _ => format!("!{key}"),
+        };
+        parts.push((key, part));
+    }
+    parts.sort_by_key(|(key, _)| *key);
+    let parts: Vec<String> = parts.into_iter().map(|(_, part)| part).collect();
+    parts.join(",")
 }
 
 #[cfg(test)]

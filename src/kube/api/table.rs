@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use serde_json::{Value, json};
 
 use crate::jsonpath::{JsonPath, JsonPathError};
-use crate::object::{self, at, int, list, map, text};
+use crate::object::{self, at, int, list, text};
 
 pub(crate) mod pod;
 pub(crate) mod rows;
@@ -191,31 +191,13 @@ fn format_labels(labels: &Value) -> String {
     }
 }
 
-/// A label selector as people write it, or `<none>`.
+/// A label selector as text, or `<none>`.
 fn format_selector(selector: &Value) -> String {
-    let mut parts: Vec<String> = map(selector, "matchLabels")
-        .into_iter()
-        .flatten()
-        .map(|(key, value)| format!("{key}={}", value.as_str().unwrap_or("")))
-        .collect();
-    for expression in list(selector, "matchExpressions") {
-        let key = text(expression, "key");
-        let values: Vec<&str> = list(expression, "values")
-            .iter()
-            .filter_map(Value::as_str)
-            .collect();
-        let values = values.join(",");
-        parts.push(match text(expression, "operator") {
-            "In" => format!("{key} in ({values})"),
-            "NotIn" => format!("{key} notin ({values})"),
-            "Exists" => key.to_string(),
-            _ => format!("!{key}"),
-        });
-    }
-    if parts.is_empty() {
-        "<none>".to_string()
+    let text = crate::selector::selector_text(selector);
+    if text.is_empty() {
+        "<none>".to_owned()
     } else {
-        parts.join(",")
+        text
     }
 }
 

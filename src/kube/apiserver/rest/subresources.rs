@@ -5,6 +5,7 @@ use component::{now, uuid};
 use http::Method;
 use kube_api::object::{self, at, set, text};
 use kube_api::resources::Resource;
+use kube_api::selector::selector_text;
 use kube_api::validate::FieldError;
 use serde_json::{Value, json};
 
@@ -16,34 +17,20 @@ use crate::status::{self, Failure};
 /// The `Scale` of a workload.
 fn scale_of(object: &Value) -> Value {
     let selector = at(object, "spec.selector");
-    let labels = selector.get("matchLabels").unwrap_or(selector);
-    let mut parts: Vec<String> = labels
-        .as_object()
-        .into_iter()
-        .flatten()
-        .filter(|(_, v)| v.is_string())
-        .map(|(k, v)| format!("{k}={}", v.as_str().unwrap_or("")))
-        .collect();
-    for e in object::list(selector, "matchExpressions") {
-        let values: Vec<&str> = object::list(e, "values")
-            .iter()
-            .filter_map(Value::as_str)
-            .collect();
-        let key = text(e, "key");
-        parts.push(match text(e, "operator") {
-            "In" => format!("{key} in ({})", values.join(",")),
-            "NotIn" => format!("{key} notin ({})", values.join(",")),
-            "Exists" => key.to_string(),
-            _ => format!("!{key}"),
-        });
-    }
+    let selector = if selector["matchLabels"].is_object() || selector["matchExpressions"].is_array()
+    {
+        selector_text(selector)
+    } else {
+        // A ReplicationController's selector is a plain map.
+        selector_text(&json!({"matchLabels": selector}))
+    };
     let meta = |field: &str| at(object, &format!("metadata.{field}")).clone();
     json!({"kind": "Scale", "apiVersion": "autoscaling/v1",
         "metadata": {"name": meta("name"), "namespace": meta("namespace"), "uid": meta("uid"),
             "resourceVersion": meta("resourceVersion"), "creationTimestamp": meta("creationTimestamp")},
         "spec": {"replicas": object::int(object, "spec.replicas").unwrap_or(0)},
         "status": {"replicas": object::int(object, "status.replicas").unwrap_or(0),
-            "selector": parts.join(",")}})
+            "selector": selector}})
 }
 
 /// GET, PUT and PATCH of `…/scale`.

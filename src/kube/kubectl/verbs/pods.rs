@@ -1,12 +1,12 @@
 //! Finding the Pods behind a name: `web-0`, `pod/web-0`, `deploy/web`.
 
-use super::rollout::selector_text;
 use crate::cx::Cx;
 use crate::discovery;
 use crate::error::{Outcome, fail};
 use crate::mapping;
 use kube_api::object::{condition_true, list, text};
 use kube_api::request::Target;
+use kube_api::selector::selector_text;
 use serde_json::{Value, json};
 
 /// All containers of a Pod: init, regular, ephemeral.

@@ -2,8 +2,8 @@
 
 use super::page::{Page, capital, count, date, or, or_none};
 use super::pod;
-use crate::verbs::rollout::selector_text;
 use kube_api::object::{list, text};
+use kube_api::selector::selector_text;
 use serde_json::Value;
 
 pub(super) fn job(page: &mut Page, object: &Value) {

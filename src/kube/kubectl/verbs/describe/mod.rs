@@ -4,6 +4,7 @@
 //! Google's prints in random order come sorted here.
 
 mod batch;
+mod claim;
 mod config;
 mod container;
 mod events;

@@ -2,8 +2,8 @@
 
 use super::page::{Page, count, date, or_none, since};
 use super::{container, volume};
-use crate::verbs::rollout::selector_text;
 use kube_api::object::{controller_of, list, text};
+use kube_api::selector::selector_text;
 use serde_json::Value;
 
 pub(super) fn pod(page: &mut Page, pod: &Value) {

@@ -1,8 +1,8 @@
 //! NetworkPolicies and PodDisruptionBudgets.
 
 use super::page::{Page, count, joined, local, or, or_none};
-use crate::verbs::rollout::selector_text;
 use kube_api::object::{list, text};
+use kube_api::selector::selector_text;
 use serde_json::Value;
 
 pub(super) fn network(page: &mut Page, object: &Value) {

@@ -1,8 +1,7 @@
 //! PersistentVolumes, their claims, and the classes of both.
 
-use super::page::{
-    Page, all_pairs, amount, annotation_rows, capital, count, date, joined, or, pairs,
-};
+use super::claim::{access_modes, class_of, size};
+use super::page::{Page, all_pairs, amount, capital, count, date, joined, or};
 use super::{all, pod, volume};
 use crate::cx::Cx;
 use crate::error::Outcome;
@@ -113,99 +112,12 @@ pub(super) async fn claim(cx: &Cx, page: &mut Page, object: &Value) -> Outcome {
     Ok(())
 }
 
-/// The claim template of an ephemeral volume.
-pub(super) fn claim_template(page: &mut Page, template: &Value) {
-    page.field("    StorageClass", class_of(template));
-    page.field("    Volume", text(template, "spec.volumeName"));
-    let (labels, annotations) = (
-        &template["metadata"]["labels"],
-        &template["metadata"]["annotations"],
-    );
-    page.rows("    Labels", &further_in(pairs(labels)));
-    page.rows("    Annotations", &further_in(annotation_rows(annotations)));
-    size(page, "    ", template);
-}
-
-/// Google's kubectl indents these values, too, but for continued ones.
-fn further_in(mut rows: Vec<String>) -> Vec<String> {
-    if rows.is_empty() {
-        rows.push("<none>".to_owned());
-    }
-    for row in rows.iter_mut().filter(|row| !row.starts_with(' ')) {
-        row.insert_str(0, "    ");
-    }
-    rows
-}
-
-/// A claim's capacity and data source.
-fn size(page: &mut Page, space: &str, claim: &Value) {
-    let (spec, got) = (&claim["spec"], &claim["status"]);
-    let (mut capacity, mut modes) = (String::new(), String::new());
-    if !text(spec, "volumeName").is_empty() {
-        capacity = amount(&got["capacity"]["storage"]);
-        modes = access_modes(list(got, "accessModes"));
-    }
-    page.field(&format!("{space}Capacity"), capacity);
-    page.field(&format!("{space}Access Modes"), modes);
-    page.given(&format!("{space}VolumeMode"), &spec["volumeMode"]);
-    let source = &spec["dataSource"];
-    if source.is_object() {
-        page.line(format_args!("{space}DataSource:"));
-        for (title, part) in [("APIGroup", "apiGroup"), ("Kind", "kind"), ("Name", "name")] {
-            page.given(&format!("{space}  {title}"), &source[part]);
-        }
-    }
-}
-
-/// The claims that a StatefulSet makes for each Pod.
-pub(super) fn claim_templates(page: &mut Page, templates: &[Value]) {
-    if templates.is_empty() {
-        page.field("Volume Claims", "<none>");
-        return;
-    }
-    page.line("Volume Claims:");
-    for template in templates {
-        page.field("  Name", kube_api::object::name(template));
-        page.field("  StorageClass", class_of(template));
-        page.labels("  Labels", &template["metadata"]["labels"]);
-        page.labels("  Annotations", &template["metadata"]["annotations"]);
-        let asked = &template["spec"]["resources"]["requests"]["storage"];
-        let asked = if asked.is_null() {
-            "<default>".to_owned()
-        } else {
-            amount(asked)
-        };
-        page.field("  Capacity", asked);
-        page.field("  Access Modes", or(&template["spec"]["accessModes"], "[]"));
-    }
-}
-
 fn status(object: &Value) -> String {
     if deleting(object) {
         pod::terminating(text(object, "metadata.deletionTimestamp"))
     } else {
         text(object, "status.phase").to_owned()
     }
-}
-
-/// The class of a volume or claim; the annotation is older than the field.
-fn class_of(object: &Value) -> &str {
-    match annotation(object, "volume.beta.kubernetes.io/storage-class") {
-        "" => text(object, "spec.storageClassName"),
-        class => class,
-    }
-}
-
-fn access_modes(modes: &[Value]) -> String {
-    let known = [
-        ("ReadWriteOnce", "RWO"),
-        ("ReadOnlyMany", "ROX"),
-        ("ReadWriteMany", "RWX"),
-        ("ReadWriteOncePod", "RWOP"),
-    ];
-    let has = |mode: &str| modes.iter().any(|m| m == mode);
-    let found = known.iter().filter(|(mode, _)| has(mode));
-    found.map(|(_, short)| *short).collect::<Vec<_>>().join(",")
 }
 
 pub(super) fn class(page: &mut Page, object: &Value) {

@@ -1,7 +1,7 @@
 //! Pod volumes and PersistentVolume sources.
 
+use super::claim;
 use super::page::{Page, amount, count, or, pairs, shorten};
-use super::storage;
 use kube_api::object::{at, flag, list, text};
 use serde_json::Value;
 
@@ -71,7 +71,7 @@ fn source(page: &mut Page, holder: &Value, own: &[Source], reference: &str) {
     match *field {
         "csi" => attributes(page, &of["volumeAttributes"]),
         "downwardAPI" => items(page, list(of, "items")),
-        "ephemeral" => storage::claim_template(page, &of["volumeClaimTemplate"]),
+        "ephemeral" => claim::claim_template(page, &of["volumeClaimTemplate"]),
         "projected" => parts(page, list(of, "sources")),
         _ => {}
     }

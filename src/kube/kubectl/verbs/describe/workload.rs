@@ -1,11 +1,11 @@
 //! Workloads: Deployments, ReplicaSets, StatefulSets, DaemonSets and ReplicationControllers.
 
 use super::page::{Page, all_pairs, count, or, or_none, pairs};
-use super::{controlled, pod, storage};
+use super::{claim, controlled, pod};
 use crate::cx::Cx;
 use crate::error::Outcome;
-use crate::verbs::rollout::selector_text;
 use kube_api::object::{list, name, namespace, text};
+use kube_api::selector::selector_text;
 use serde_json::Value;
 
 pub(super) async fn deployment(cx: &Cx, page: &mut Page, object: &Value) -> Outcome {
@@ -130,7 +130,7 @@ pub(super) async fn stateful_set(cx: &Cx, page: &mut Page, object: &Value) -> Ou
     }
     page.field("Pods Status", pods(cx, object, &selector).await?);
     pod::template(page, &spec["template"]);
-    storage::claim_templates(page, list(spec, "volumeClaimTemplates"));
+    claim::claim_templates(page, list(spec, "volumeClaimTemplates"));
     Ok(())
 }
 

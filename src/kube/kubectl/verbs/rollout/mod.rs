@@ -13,6 +13,7 @@ use crate::print::{DryRun, Results, dry_run};
 use crate::source::{self, Item, Wanted};
 use kube_api::object::{list, text};
 use kube_api::request::Target;
+use kube_api::selector::selector_text;
 use serde_json::{Value, json};
 
 pub const REVISION: &str = "deployment.kubernetes.io/revision";
@@ -169,35 +170,6 @@ async fn replica_sets(cx: &Cx, deployment: &Item) -> Outcome<Vec<(i64, Value)>> 
         .collect();
     owned.sort_by_key(|(revision, _)| *revision);
     Ok(owned)
-}
-
-/// A `LabelSelector` as the text of a query, sorted by key.
-pub fn selector_text(selector: &Value) -> String {
-    let labels = selector["matchLabels"].as_object().into_iter().flatten();
-    let mut parts: Vec<(&str, String)> = labels
-        .map(|(k, v)| {
-            (
-                k.as_str(),
-                format!("{k}={}", v.as_str().unwrap_or_default()),
-            )
-        })
-        .collect();
-    for rule in list(selector, "matchExpressions") {
-        let key = text(rule, "key");
-        let values = list(rule, "values").iter().filter_map(Value::as_str);
-        let mut values: Vec<&str> = values.collect();
-        values.sort_unstable();
-        let part = match text(rule, "operator") {
-            "In" => format!("{key} in ({})", values.join(",")),
-            "NotIn" => format!("{key} notin ({})", values.join(",")),
-            "Exists" => key.to_owned(),
-            _ => format!("!{key}"),
-        };
-        parts.push((key, part));
-    }
-    parts.sort_by_key(|(key, _)| *key);
-    let parts: Vec<String> = parts.into_iter().map(|(_, part)| part).collect();
-    parts.join(",")
 }
 
 async fn undo(cx: &Cx) -> Outcome {
