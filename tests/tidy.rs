@@ -13,7 +13,7 @@ use toml::{Table, Value};
 /// alone: any crate may use it there.
 const ARROWS: &[(&str, &[&str])] = &[
     ("base/go", &[]),
-    ("base/net", &[]),
+    ("base/net", &["base/go"]),
     ("base/testkit", &[]),
     ("etcd/bolt", &[]),
     ("etcd/wire", &[]),
@@ -65,12 +65,21 @@ const ARROWS: &[(&str, &[&str])] = &[
             "kube/component",
         ],
     ),
-    ("kube/kubectl", &["base/go", "kube/api"]),
+    (
+        "kube/kubectl",
+        &["base/go", "base/net", "kube/api", "kube/client"],
+    ),
     ("node/depot", &[]),
     ("node/sandbox", &[]),
     (
         "node/kubelet",
-        &["base/go", "kube/api", "kube/client", "node/sandbox"],
+        &[
+            "base/go",
+            "base/net",
+            "kube/api",
+            "kube/client",
+            "node/sandbox",
+        ],
     ),
     (
         "lab/format",
@@ -79,11 +88,13 @@ const ARROWS: &[(&str, &[&str])] = &[
     (
         "lab/grade",
         &[
+            "base/net",
             "etcd/bolt",
             "etcd/mvcc",
             "etcd/wal",
             "etcd/wire",
             "kube/api",
+            "kube/client",
             "lab/format",
             "node/sandbox",
         ],
@@ -146,6 +157,31 @@ struct Ban {
 }
 
 const BANS: &[Ban] = &[
+    Ban {
+        crates: &[
+            "etcd/ctl",
+            "etcd/server",
+            "kube/apiserver",
+            "kube/client",
+            "kube/component",
+            "kube/controllers",
+            "kube/kubectl",
+            "kube/scheduler",
+            "lab/grade",
+            "node/kubelet",
+        ],
+        words: &[
+            "hyper::client",
+            "hyper::server",
+            "hyper_util",
+            "tonic::transport",
+            "tokio_rustls",
+            "ServerCertVerifier",
+            "ClientCertVerifier",
+            "RootCertStore",
+        ],
+        why: "connections and certificate checks are compiled once, in base/net",
+    },
     Ban {
         crates: &[
             "etcd/bolt",

@@ -3,9 +3,6 @@
 
 use std::fmt::Write as _;
 use std::io::Write as _;
-use std::sync::OnceLock;
-
-use jiff::tz::TimeZone;
 
 use crate::json;
 
@@ -134,7 +131,7 @@ pub fn console(level: Level, caller: &str, message: &str, fields: &[Field]) {
 }
 
 fn now(format: &str) -> String {
-    let zone = local_zone();
+    let zone = go::local_zone();
     let now = jiff::Timestamp::now().to_zoned(zone.clone());
     let mut text = now.strftime(format).to_string();
     let offset = now.offset().seconds();
@@ -146,27 +143,4 @@ fn now(format: &str) -> String {
         text.push_str(&now.strftime("%:z").to_string());
     }
     text
-}
-
-/// The zone of `TZ`, else of `/etc/localtime`, else UTC.
-pub fn local_zone() -> &'static TimeZone {
-    static ZONE: OnceLock<TimeZone> = OnceLock::new();
-    ZONE.get_or_init(|| {
-        let path = match std::env::var("TZ") {
-            Ok(name) if name.is_empty() || name == "UTC" => return TimeZone::UTC,
-            Ok(name) => {
-                let name = name.trim_start_matches(':');
-                if name.starts_with('/') {
-                    name.to_owned()
-                } else {
-                    format!("/usr/share/zoneinfo/{name}")
-                }
-            }
-            Err(_) => "/etc/localtime".to_owned(),
-        };
-        std::fs::read(path)
-            .ok()
-            .and_then(|bytes| TimeZone::tzif("Local", &bytes).ok())
-            .unwrap_or(TimeZone::UTC)
-    })
 }

@@ -7,17 +7,17 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use kube_api::resources::Resource;
+use net::tls::ClientConfig;
 use parking_lot::Mutex;
-use rustls::ClientConfig;
 use serde_json::Value;
 
 use crate::authn::Authenticator;
 use crate::authz::Authorizer;
 use crate::cache::Cache;
 use crate::etcd::{Etcd, EtcdError};
+use crate::fresh::Fresh;
 use crate::kinds::Kinds;
 use crate::status::Failure;
-use crate::tls::Fresh;
 
 /// Settings that come from flags.
 #[derive(Debug, Clone)]
@@ -54,7 +54,7 @@ pub struct App {
     /// Who may do what.
     pub authorizer: Authorizer,
     /// TLS towards kubelets.
-    pub kubelet_tls: Fresh<Arc<ClientConfig>>,
+    pub kubelet_tls: Fresh<ClientConfig>,
     /// Whether the bootstrap objects are in place.
     pub bootstrapped: AtomicBool,
     /// Held while a cluster IP or node port is chosen and written.
@@ -120,7 +120,7 @@ impl App {
         caches: Arc<Caches>,
         authenticator: Authenticator,
         authorizer: Authorizer,
-        kubelet_tls: Fresh<Arc<ClientConfig>>,
+        kubelet_tls: Fresh<ClientConfig>,
     ) -> App {
         App {
             settings,

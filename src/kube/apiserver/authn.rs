@@ -1,18 +1,14 @@
 //! Authentication: client certificates, service account tokens and anonymous requests.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use http::HeaderMap;
-use rustls::DistinguishedName;
-use rustls::client::danger::HandshakeSignatureValid;
+use net::tls::Roots;
 use rustls::pki_types::{CertificateDer, UnixTime};
-use rustls::server::WebPkiClientVerifier;
-use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use serde_json::{Value, json};
 use x509_parser::prelude::{FromDer, X509Certificate};
 
-use crate::tls::{Fresh, TlsError};
+use crate::fresh::Fresh;
 use crate::token::Tokens;
 
 /// An authenticated (or anonymous) user.
@@ -50,75 +46,21 @@ impl User {
     }
 }
 
-/// Accepts any client certificate during the handshake, as Go's `RequestClientCert` does: an
-/// unknown one is answered with 401 and not with a broken connection.
-#[derive(Debug)]
-pub struct LenientVerifier(pub Arc<dyn ClientCertVerifier>);
-
-impl ClientCertVerifier for LenientVerifier {
-    fn root_hint_subjects(&self) -> &[DistinguishedName] {
-        self.0.root_hint_subjects()
-    }
-    fn client_auth_mandatory(&self) -> bool {
-        false
-    }
-    fn verify_client_cert(
-        &self,
-        _: &CertificateDer<'_>,
-        _: &[CertificateDer<'_>],
-        _: UnixTime,
-    ) -> Result<ClientCertVerified, rustls::Error> {
-        Ok(ClientCertVerified::assertion())
-    }
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        cert: &CertificateDer<'_>,
-        dss: &rustls::DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        self.0.verify_tls12_signature(message, cert, dss)
-    }
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        cert: &CertificateDer<'_>,
-        dss: &rustls::DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        self.0.verify_tls13_signature(message, cert, dss)
-    }
-    fn supported_verify_schemes(&self) -> Vec<rustls::SignatureScheme> {
-        self.0.supported_verify_schemes()
-    }
-}
-
 /// The configured authentication methods.
 pub struct Authenticator {
-    clients: Option<Fresh<Arc<dyn ClientCertVerifier>>>,
-    front_proxy: Option<Fresh<Arc<dyn ClientCertVerifier>>>,
+    clients: Option<Fresh<Roots>>,
+    front_proxy: Option<Fresh<Roots>>,
     front_proxy_names: Vec<String>,
     /// Service-account tokens.
     pub tokens: Tokens,
     anonymous: bool,
 }
 
-/// A verifier of client certificates signed by one of `roots`.
-pub fn verifier(
-    roots: Vec<CertificateDer<'static>>,
-) -> Result<Arc<dyn ClientCertVerifier>, TlsError> {
-    crate::tls::install_provider();
-    let store = Arc::new(crate::tls::roots(roots)?);
-    WebPkiClientVerifier::builder(store)
-        .allow_unauthenticated()
-        .build()
-        .map(|verifier| verifier as Arc<dyn ClientCertVerifier>)
-        .map_err(|e| TlsError::Config(rustls::Error::General(e.to_string())))
-}
-
 impl Authenticator {
     /// Creates an authenticator. An empty `front_proxy_names` allows any name.
     pub fn new(
-        clients: Option<Fresh<Arc<dyn ClientCertVerifier>>>,
-        front_proxy: Option<Fresh<Arc<dyn ClientCertVerifier>>>,
+        clients: Option<Fresh<Roots>>,
+        front_proxy: Option<Fresh<Roots>>,
         front_proxy_names: Vec<String>,
         tokens: Tokens,
         anonymous: bool,
@@ -149,7 +91,7 @@ impl Authenticator {
                 tried = true;
                 user = clients
                     .current()
-                    .verify_client_cert(leaf, chain, now)
+                    .verify_client(leaf, chain, now)
                     .ok()
                     .and_then(|_| subject(leaf));
             }
@@ -185,7 +127,7 @@ impl Authenticator {
         self.front_proxy
             .as_ref()?
             .current()
-            .verify_client_cert(leaf, chain, now)
+            .verify_client(leaf, chain, now)
             .ok()?;
         let proxy = subject(leaf)?;
         if !self.front_proxy_names.is_empty() && !self.front_proxy_names.contains(&proxy.name) {

@@ -6,18 +6,18 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use hyper_util::rt::TokioIo;
-use rustls::ClientConfig;
+use http::Uri;
+use net::Dialer;
+use net::http::{Channel, Keepalive};
+use net::tls::ClientConfig;
 use tokio::sync::{Mutex, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
-use tonic::transport::{Channel, Endpoint, Uri};
 use tonic::{Code, Streaming};
 use wire::etcdserverpb as pb;
 use wire::mvccpb::KeyValue;
 
-use crate::dial::{Trouble, dial};
 use crate::encryption::Encryption;
-use crate::tls::Fresh;
+use crate::fresh::Fresh;
 
 /// Why etcd did not do what was asked.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -59,7 +59,6 @@ struct Target {
     /// Host and port.
     address: String,
     channel: Channel,
-    trouble: Trouble,
 }
 
 /// A handle on the cluster; clones share connections.
@@ -89,7 +88,7 @@ fn bytes(text: &str) -> Bytes {
     Bytes::copy_from_slice(text.as_bytes())
 }
 
-fn from_status(status: &tonic::Status, trouble: &Trouble) -> EtcdError {
+fn from_status(status: &tonic::Status, channel: &Channel) -> EtcdError {
     let message = status.message();
     if message.contains("has been compacted") {
         return EtcdError::Compacted;
@@ -102,7 +101,7 @@ fn from_status(status: &tonic::Status, trouble: &Trouble) -> EtcdError {
             EtcdError::Unavailable(message.to_string())
         }
         Code::Unavailable | Code::Unknown | Code::Internal | Code::Cancelled => {
-            let why = trouble.text().unwrap_or_else(|| message.to_string());
+            let why = channel.grpc_error().unwrap_or_else(|| message.to_string());
             EtcdError::Unavailable(format!("rpc error: code = Unavailable desc = {why}"))
         }
         Code::DeadlineExceeded => EtcdError::Unavailable("context deadline exceeded".to_string()),
@@ -113,7 +112,7 @@ fn from_status(status: &tonic::Status, trouble: &Trouble) -> EtcdError {
 impl Etcd {
     /// Prepares connections to `servers` (URLs); nothing is sent yet. With a TLS
     /// configuration, `https` endpoints use it as it is when they connect.
-    pub fn new(servers: &[String], tls: Option<Fresh<Arc<ClientConfig>>>) -> Result<Etcd, String> {
+    pub fn new(servers: &[String], tls: Option<Fresh<ClientConfig>>) -> Result<Etcd, String> {
         let tls = tls.map(Arc::new);
         let mut targets = Vec::new();
         for server in servers {
@@ -132,25 +131,18 @@ impl Etcd {
                 return Err(format!("--etcd-servers: {server} needs --etcd-cafile"));
             }
             let address = format!("{host}:{port}");
-            let trouble = Trouble::default();
-            let noted = trouble.clone();
-            let endpoint = Endpoint::from_shared(format!("http://{address}"))
-                .map_err(|e| e.to_string())?
-                .connect_timeout(Duration::from_secs(2))
-                .http2_keep_alive_interval(Duration::from_secs(30))
-                .keep_alive_timeout(Duration::from_secs(10))
-                .initial_stream_window_size(1 << 20)
-                .initial_connection_window_size(1 << 20);
-            let channel = endpoint.connect_with_connector_lazy(tower::service_fn(move |_: Uri| {
-                let config = config.as_ref().map(|config| config.current());
-                let (host, noted) = (host.clone(), noted.clone());
-                async move { dial(&host, port, config, noted).await.map(TokioIo::new) }
-            }));
-            targets.push(Target {
-                address,
-                channel,
-                trouble,
-            });
+            let mut dialer = Dialer::tcp(&address, None);
+            dialer.timeout = Duration::from_secs(2);
+            let dialer = move || Dialer {
+                tls: config.as_ref().map(|config| config.current()),
+                ..dialer.clone()
+            };
+            let keepalive = Keepalive {
+                interval: Duration::from_secs(30),
+                timeout: Duration::from_secs(10),
+            };
+            let channel = Channel::new(Box::new(dialer), keepalive);
+            targets.push(Target { address, channel });
         }
         if targets.is_empty() {
             return Err("--etcd-servers must be specified".to_string());
@@ -200,7 +192,7 @@ impl Etcd {
     /// and port, and the error.
     pub fn troubles(&self) -> Vec<(&str, String)> {
         let all = self.targets.iter();
-        all.filter_map(|target| Some((target.address.as_str(), target.trouble.text()?)))
+        all.filter_map(|target| Some((target.address.as_str(), target.channel.grpc_error()?)))
             .collect()
     }
 
@@ -228,7 +220,7 @@ impl Etcd {
             let result = tokio::time::timeout(left, make(target.channel.clone())).await;
             let error = match result {
                 Ok(Ok(response)) => return Ok(response.into_inner()),
-                Ok(Err(status)) => from_status(&status, &target.trouble),
+                Ok(Err(status)) => from_status(&status, &target.channel),
                 Err(_) => {
                     return Err(EtcdError::Unavailable(
                         "context deadline exceeded".to_string(),
@@ -461,7 +453,7 @@ impl Etcd {
             Ok(Ok(response)) => Ok((sender, response.into_inner())),
             Ok(Err(status)) => {
                 self.rotate();
-                Err(from_status(&status, &target.trouble))
+                Err(from_status(&status, &target.channel))
             }
             Err(_) => {
                 self.rotate();

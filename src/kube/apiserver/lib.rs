@@ -7,9 +7,9 @@ mod authn;
 mod authz;
 mod bootstrap;
 mod cache;
-mod dial;
 mod encryption;
 mod etcd;
+mod fresh;
 mod kinds;
 mod protobuf;
 mod request;
@@ -17,7 +17,6 @@ mod rest;
 mod run;
 mod server;
 mod status;
-mod tls;
 mod token;
 
 pub use kinds::Kinds;

@@ -1,13 +1,10 @@
 //! The REST interface: one function a verb, shared ground here.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use component::now;
 use http::{Response, StatusCode};
-use http_body_util::combinators::UnsyncBoxBody;
-use http_body_util::{BodyExt, Full};
 use kube_api::resources::Resource;
 use kube_api::selector::{FieldSelector, LabelSelector};
 use serde_json::{Value, json};
@@ -39,7 +36,7 @@ pub mod update;
 pub mod watch;
 
 /// A response's body.
-pub type Body = UnsyncBoxBody<Bytes, Infallible>;
+pub type Body = net::http::Body;
 /// What a handler comes to.
 pub type Answer = Result<Response<Body>, Failure>;
 
@@ -63,7 +60,7 @@ pub struct Context {
 
 /// A body of bytes.
 pub fn body(bytes: impl Into<Bytes>) -> Body {
-    Full::new(bytes.into()).boxed_unsync()
+    Body::from(bytes.into())
 }
 
 /// A response of plain text.

@@ -10,21 +10,18 @@ use std::time::Duration;
 
 use component::flags::{Flags, Kind, Table};
 use component::log;
-use hyper::service::service_fn;
-use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
-use hyper_util::server::conn::auto;
 use kube_api::resources;
-use rustls::ServerConfig;
+use net::http::{Handler, Keepalive, Server, ServerOptions};
+use net::tls::ServerConfig;
 use serde_json::Value;
 use tokio::net::TcpListener;
-use tokio_rustls::TlsAcceptor;
 
 use crate::app::{App, Caches, Settings};
 use crate::authn::Authenticator;
 use crate::authz::Authorizer;
 use crate::encryption::Encryption;
 use crate::etcd::Etcd;
-use crate::tls::Fresh;
+use crate::fresh::Fresh;
 use crate::token::Tokens;
 
 mod certificates;
@@ -253,7 +250,6 @@ fn etcd_client(flags: &Flags) -> Result<Etcd, String> {
             roots,
             "etcd-certfile",
             "etcd-keyfile",
-            &["h2"],
         )?),
     };
     let etcd = Etcd::new(&flags.all("etcd-servers"), tls)?;
@@ -345,7 +341,7 @@ fn check_admission(flags: &Flags) -> Result<(), String> {
     Ok(())
 }
 
-fn build(flags: &Flags) -> Result<(App, Fresh<Arc<ServerConfig>>), String> {
+fn build(flags: &Flags) -> Result<(App, Fresh<ServerConfig>), String> {
     let modes = flags.all("authorization-mode");
     for mode in &modes {
         if !matches!(mode.as_str(), "AlwaysAllow" | "Node" | "RBAC") {
@@ -382,7 +378,6 @@ fn build(flags: &Flags) -> Result<(App, Fresh<Arc<ServerConfig>>), String> {
         certificates::roots(flags, "kubelet-certificate-authority")?,
         "kubelet-client-certificate",
         "kubelet-client-key",
-        &["http/1.1"],
     )?;
     let app = App::new(
         settings,
@@ -427,8 +422,11 @@ async fn serve(flags: Flags) -> Result<(), String> {
             match listener.accept().await {
                 Ok((stream, _)) => {
                     let _ = stream.set_nodelay(true);
-                    let acceptor = TlsAcceptor::from(tls_config.current());
-                    tokio::spawn(connection(Arc::clone(&app), acceptor, stream));
+                    tokio::spawn(connection(
+                        Arc::clone(&app),
+                        tls_config.current(),
+                        Box::new(stream),
+                    ));
                 }
                 Err(error) => {
                     log::warning(&format!("accept: {error}"));
@@ -482,33 +480,24 @@ async fn wait_for_etcd(app: &App) {
     log::fatal("Error creating leases: error creating storage factory: context deadline exceeded");
 }
 
-async fn connection(app: Arc<App>, acceptor: TlsAcceptor, stream: tokio::net::TcpStream) {
-    let handshake = tokio::time::timeout(Duration::from_secs(10), acceptor.accept(stream)).await;
-    let Ok(Ok(stream)) = handshake else { return };
-    let certificates: Vec<_> = stream
-        .get_ref()
-        .1
-        .peer_certificates()
-        .map(|chain| chain.iter().map(|c| c.clone().into_owned()).collect())
-        .unwrap_or_default();
-    let certificates = Arc::new(certificates);
-    let service = service_fn(move |request| {
-        let (app, certificates) = (Arc::clone(&app), Arc::clone(&certificates));
-        async move {
-            Ok::<_, std::convert::Infallible>(
-                crate::server::handle(app, certificates, request).await,
-            )
-        }
+async fn connection(app: Arc<App>, tls: ServerConfig, stream: net::Stream) {
+    let Ok(client) = net::tls::accept(tls, stream).await else {
+        return;
+    };
+    let certificates = Arc::new(client.certificates);
+    let handler: Handler = Arc::new(move |request| {
+        Box::pin(crate::server::handle(
+            app.clone(),
+            certificates.clone(),
+            request,
+        ))
     });
-    let mut builder = auto::Builder::new(TokioExecutor::new());
-    builder
-        .http2()
-        .timer(TokioTimer::new())
-        .max_concurrent_streams(250)
-        .keep_alive_interval(Some(Duration::from_secs(30)));
-    builder.http1().timer(TokioTimer::new());
-    // A connection that breaks off is the client's business.
-    let _ = builder
-        .serve_connection_with_upgrades(TokioIo::new(stream), service)
-        .await;
+    let server = Server::new(ServerOptions {
+        max_concurrent_streams: 250,
+        keepalive: Some(Keepalive {
+            interval: Duration::from_secs(30),
+            timeout: Duration::from_secs(20),
+        }),
+    });
+    server.serve(client.stream, handler).await;
 }

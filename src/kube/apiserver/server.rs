@@ -7,8 +7,8 @@ use bytes::Bytes;
 use component::now;
 use http::{HeaderMap, Method, Request, Response};
 use http_body_util::{BodyExt, Limited};
-use hyper::body::Incoming;
 use kube_api::resources::{self, Resource};
+use net::http::Incoming;
 use rustls::pki_types::CertificateDer;
 use serde_json::json;
 

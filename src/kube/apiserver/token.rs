@@ -64,7 +64,6 @@ impl Tokens {
         issuers: Vec<String>,
         audiences: Vec<String>,
     ) -> Result<Tokens, String> {
-        crate::tls::install_provider();
         let private = |pem: &[u8]| -> Result<Arc<dyn SigningKey>, String> {
             let key = PrivateKeyDer::from_pem_slice(pem).map_err(|e| e.to_string())?;
             rustls::crypto::ring::sign::any_supported_type(&key).map_err(|e| e.to_string())

@@ -1,224 +1,279 @@
-//! Requests.
+//! Requests by path. A path may include a query.
 
-use std::{sync::Arc, time::Duration};
+use std::{path::Path, sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use http::{Method, Request, Response, StatusCode, header};
-use http_body_util::{BodyExt, Full};
-use hyper::{body::Incoming, client::conn::http2::SendRequest};
-use hyper_util::rt::{TokioExecutor, TokioIo};
+use http::{HeaderMap, Method, Request, Response, StatusCode, header};
+use net::http::{Body, Channel, Incoming, Keepalive, Pool};
+use net::{BoxFuture, ErrorKind};
+use parking_lot::Mutex;
 use serde_json::Value;
-use tokio::{net::TcpStream, sync::Mutex};
-use tokio_rustls::TlsConnector;
+use tokio::time::{Instant, timeout_at};
 
-use crate::{Access, Error, Watch};
+use crate::{Config, Error, Lines, Result, error::failure};
 
-/// How long a connection or an answer may take.
-const TIMEOUT: Duration = Duration::from_secs(10);
+const JSON: &str = "application/json";
+/// The media type of a JSON patch (RFC 6902).
+pub const JSON_PATCH: &str = "application/json-patch+json";
+/// The media type of a merge patch (RFC 7386), which replaces lists.
+pub const MERGE_PATCH: &str = "application/merge-patch+json";
+/// The media type of a strategic merge patch, which merges known lists by key.
+pub const STRATEGIC_PATCH: &str = "application/strategic-merge-patch+json";
+/// The media type of server-side apply. JSON is valid YAML.
+pub const APPLY_PATCH: &str = "application/apply-patch+yaml";
 
-/// How a patch is meant.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Patch {
-    /// RFC 7386: lists are replaced.
-    Merge,
-    /// Kubernetes' own: lists of known fields are merged by key.
-    Strategic,
+const KEEPALIVE: Keepalive = Keepalive {
+    interval: Duration::from_secs(20),
+    timeout: Duration::from_secs(10),
+};
+
+type Headers<'a> = &'a [(&'a str, &'a str)];
+
+enum Transport {
+    Http1(Pool),
+    Http2(Channel),
 }
 
-/// A client; clones share its connection.
+/// A client of one API server. It connects on demand; clones share its connections.
 #[derive(Clone)]
-pub struct Client {
-    access: Arc<Access>,
-    agent: Arc<str>,
-    sender: Arc<Mutex<Option<SendRequest<Full<Bytes>>>>>,
+pub struct Client(Arc<Shared>);
+
+struct Shared {
+    config: Config,
+    transport: Transport,
+    warnings: Mutex<Vec<String>>,
 }
 
 impl Client {
-    /// A client for the current context of a kubeconfig.
-    pub fn from_kubeconfig(path: &std::path::Path, agent: &str) -> Result<Self, String> {
-        let access = Access::from_kubeconfig(path).map_err(|error| error.to_string())?;
-        Ok(Self::new(access, agent))
-    }
-
-    /// Connects at the first request. `agent` is the User-Agent.
-    pub fn new(access: Access, agent: &str) -> Self {
-        Self {
-            access: Arc::new(access),
-            agent: agent.into(),
-            sender: Arc::default(),
-        }
-    }
-
-    /// # Errors
-    /// See [`Error`]; so for all requests.
-    pub async fn get_path(&self, path: &str) -> Result<Value, Error> {
-        self.json(Method::GET, path, "application/json", None).await
-    }
-
-    /// # Errors
-    /// See [`Error`].
-    pub async fn post_path(&self, path: &str, object: &Value) -> Result<Value, Error> {
-        self.json(Method::POST, path, "application/json", Some(object))
-            .await
-    }
-
-    /// # Errors
-    /// See [`Error`].
-    pub async fn put_path(&self, path: &str, object: &Value) -> Result<Value, Error> {
-        self.json(Method::PUT, path, "application/json", Some(object))
-            .await
-    }
-
-    /// # Errors
-    /// See [`Error`].
-    pub async fn patch_path(&self, path: &str, kind: Patch, patch: &Value) -> Result<Value, Error> {
-        let content = match kind {
-            Patch::Merge => "application/merge-patch+json",
-            Patch::Strategic => "application/strategic-merge-patch+json",
+    pub fn new(config: Config) -> Self {
+        let dialer = config.dialer.clone();
+        let transport = if config.http2 && dialer.tls.is_some() {
+            Transport::Http2(Channel::new(Box::new(move || dialer.clone()), KEEPALIVE))
+        } else {
+            Transport::Http1(Pool::new(dialer))
         };
-        self.json(Method::PATCH, path, content, Some(patch)).await
+        Self(Arc::new(Shared {
+            config,
+            transport,
+            warnings: Mutex::default(),
+        }))
     }
 
-    /// Deletes with `options`, a DeleteOptions object.
-    ///
-    /// # Errors
-    /// See [`Error`].
-    pub async fn delete_path(&self, path: &str, options: &Value) -> Result<Value, Error> {
-        self.json(Method::DELETE, path, "application/json", Some(options))
-            .await
+    /// A client with the settings of [`Config::from_kubeconfig`].
+    pub fn from_kubeconfig(path: &Path, agent: &str) -> std::result::Result<Self, String> {
+        let config = Config::from_kubeconfig(path, agent);
+        config.map(Self::new).map_err(|error| error.to_string())
     }
 
-    /// Watches a collection; `path` carries the query, `watch=true` included.
-    ///
-    /// # Errors
-    /// See [`Error`].
-    pub async fn watch_path(&self, path: &str) -> Result<Watch, Error> {
-        let request = self.request(Method::GET, path, "application/json", None)?;
-        let response = self.send(request).await?;
-        if response.status() != StatusCode::OK {
-            return Err(refused(response).await);
-        }
-        Ok(Watch::new(response.into_body()))
+    /// The server's URL, with its port and without a trailing slash.
+    pub fn url(&self) -> String {
+        let Config {
+            dialer, base_path, ..
+        } = &self.0.config;
+        format!("{}://{}{base_path}", dialer.scheme(), dialer.address)
     }
 
-    async fn json(
-        &self,
+    /// Sends a request and returns the response, whatever its status. `Accept` defaults to JSON.
+    pub fn send<'a>(
+        &'a self,
         method: Method,
-        path: &str,
-        content: &str,
-        body: Option<&Value>,
-    ) -> Result<Value, Error> {
-        let request = self.request(method, path, content, body)?;
-        let response = self.send(request).await?;
+        path: &'a str,
+        headers: Headers<'a>,
+        body: Bytes,
+    ) -> BoxFuture<'a, Result<Response<Incoming>>> {
+        Box::pin(async move {
+            let request = self.request(&method, path, headers, body)?;
+            let response = match &self.0.transport {
+                Transport::Http1(pool) => pool.send(request),
+                Transport::Http2(channel) => channel.send(request),
+            };
+            let response = until(self.deadline(), response).await;
+            let response = response
+                .unwrap_or_else(|_| Err(self.give_up()))
+                .map_err(|cause| {
+                    let (first, rest) = method.as_str().split_at(1);
+                    let url = self.url() + path;
+                    let request = format!("{first}{} {url:?}", rest.to_lowercase());
+                    Error::NoResponse { request, cause }
+                })?;
+            self.report_warnings(response.headers());
+            Ok(response)
+        })
+    }
+
+    /// The body of a successful response. Any other status is an [`Error::Status`].
+    pub fn bytes<'a>(
+        &'a self,
+        method: Method,
+        path: &'a str,
+        headers: Headers<'a>,
+        body: Bytes,
+    ) -> BoxFuture<'a, Result<Bytes>> {
+        Box::pin(async move {
+            let deadline = self.deadline();
+            let response = self.send(method, path, headers, body).await?;
+            if !response.status().is_success() {
+                return Err(rejection(response, deadline).await);
+            }
+            read(response, deadline).await
+        })
+    }
+
+    /// Like [`Client::bytes`], parsed as JSON.
+    pub fn json<'a>(
+        &'a self,
+        method: Method,
+        path: &'a str,
+        headers: Headers<'a>,
+        body: Bytes,
+    ) -> BoxFuture<'a, Result<Value>> {
+        Box::pin(async move {
+            serde_json::from_slice(&self.bytes(method, path, headers, body).await?)
+                .map_err(|e| Error::Malformed(format!("the server's response is not JSON: {e}")))
+        })
+    }
+
+    pub fn get_path<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<Value>> {
+        self.json(Method::GET, path, &[], Bytes::new())
+    }
+
+    pub fn post_path<'a>(&'a self, path: &'a str, object: &Value) -> BoxFuture<'a, Result<Value>> {
+        self.write(Method::POST, path, JSON, object)
+    }
+
+    pub fn put_path<'a>(&'a self, path: &'a str, object: &Value) -> BoxFuture<'a, Result<Value>> {
+        self.write(Method::PUT, path, JSON, object)
+    }
+
+    /// Applies a merge patch.
+    pub fn patch_path<'a>(&'a self, path: &'a str, patch: &Value) -> BoxFuture<'a, Result<Value>> {
+        self.write(Method::PATCH, path, MERGE_PATCH, patch)
+    }
+
+    /// `options` is a `DeleteOptions` object.
+    pub fn delete_path<'a>(
+        &'a self,
+        path: &'a str,
+        options: &Value,
+    ) -> BoxFuture<'a, Result<Value>> {
+        self.write(Method::DELETE, path, JSON, options)
+    }
+
+    /// Opens a watch or a log. The timeout ends the stream too.
+    pub async fn stream(&self, path: &str, accept: &str) -> Result<Lines> {
+        let (deadline, headers) = (self.deadline(), [("accept", accept)]);
+        let response = self.send(Method::GET, path, &headers, Bytes::new()).await?;
         if !response.status().is_success() {
-            return Err(refused(response).await);
+            return Err(rejection(response, deadline).await);
         }
-        let body = collect(response).await?;
-        serde_json::from_slice(&body)
-            .map_err(|error| Error::Connection(format!("the server sent no JSON: {error}")))
+        Ok(Lines::new(response.into_body(), deadline))
+    }
+
+    /// Switches to another protocol, and returns the response's headers and the raw connection.
+    /// Requires HTTP/1.1.
+    pub async fn upgrade(
+        &self,
+        path: &str,
+        headers: Headers<'_>,
+    ) -> Result<(HeaderMap, net::Stream)> {
+        let response = self.send(Method::GET, path, headers, Bytes::new()).await?;
+        if response.status() != StatusCode::SWITCHING_PROTOCOLS {
+            return Err(rejection(response, self.deadline()).await);
+        }
+        let (mut head, _) = response.into_parts();
+        Ok((
+            head.headers,
+            net::http::upgrade(&mut head.extensions).await?,
+        ))
+    }
+
+    fn write<'a>(
+        &'a self,
+        method: Method,
+        path: &'a str,
+        media_type: &'a str,
+        body: &Value,
+    ) -> BoxFuture<'a, Result<Value>> {
+        let (headers, body) = ([("content-type", media_type)], body.to_string().into());
+        Box::pin(async move { self.json(method, path, &headers, body).await })
     }
 
     fn request(
         &self,
-        method: Method,
+        method: &Method,
         path: &str,
-        content: &str,
-        body: Option<&Value>,
-    ) -> Result<Request<Full<Bytes>>, Error> {
-        let wrong = |error: &dyn std::fmt::Display| Error::Connection(error.to_string());
-        let bytes = match body {
-            Some(body) => serde_json::to_vec(body).map_err(|error| wrong(&error))?,
-            None => Vec::new(),
-        };
-        let uri = format!("https://{}:{}{path}", self.access.host, self.access.port);
+        headers: Headers<'_>,
+        body: Bytes,
+    ) -> Result<Request<Body>> {
+        let config = &self.0.config;
         let mut request = Request::builder()
             .method(method)
-            .uri(uri)
-            .header(header::USER_AGENT, &*self.agent)
-            .header(header::ACCEPT, "application/json");
-        if body.is_some() {
-            request = request.header(header::CONTENT_TYPE, content);
+            .uri(format!("{}{path}", config.base_path));
+        for (name, value) in &config.headers {
+            request = request.header(*name, value);
         }
-        if let Some(token) = &self.access.token {
-            request = request.header(header::AUTHORIZATION, format!("Bearer {token}"));
+        for (name, value) in headers {
+            request = request.header(*name, *value);
+        }
+        if !headers.iter().any(|(name, _)| header::ACCEPT == *name) {
+            request = request.header(header::ACCEPT, JSON);
         }
         request
-            .body(Full::new(bytes.into()))
-            .map_err(|error| wrong(&error))
+            .body(body.into())
+            .map_err(|e| Error::Malformed(format!("malformed request to {path}: {e}")))
     }
 
-    async fn send(&self, request: Request<Full<Bytes>>) -> Result<Response<Incoming>, Error> {
-        let sending = async {
-            let mut sender = self.sender().await?;
-            let answer = sender.send_request(request).await;
-            answer.map_err(|error| Error::Connection(error.to_string()))
+    fn deadline(&self) -> Option<Instant> {
+        Instant::now().checked_add(self.0.config.timeout?)
+    }
+
+    /// Abandons a connection that did not respond in time, because it may be dead.
+    fn give_up(&self) -> net::Error {
+        if let Transport::Http2(channel) = &self.0.transport {
+            channel.reset();
+        }
+        net::Error::new(
+            ErrorKind::Transfer,
+            "net/http: request canceled (Client.Timeout exceeded while awaiting headers)",
+        )
+    }
+
+    fn report_warnings(&self, headers: &HeaderMap) {
+        let Some(report) = self.0.config.on_warning else {
+            return;
         };
-        match tokio::time::timeout(TIMEOUT, sending).await {
-            Ok(response) => response,
-            Err(_) => {
-                // A connection that does not answer may be dead without knowing it.
-                *self.sender.lock().await = None;
-                Err(Error::Connection(format!(
-                    "no answer within {} s",
-                    TIMEOUT.as_secs()
-                )))
+        let values = headers.get_all(header::WARNING).iter();
+        for (_, text) in values.filter_map(|value| value.to_str().ok()?.split_once('"')) {
+            let text = text.strip_suffix('"').unwrap_or(text).replace("\\\"", "\"");
+            let mut seen = self.0.warnings.lock();
+            if !seen.contains(&text) {
+                report(&text);
+                seen.push(text);
             }
         }
     }
+}
 
-    /// The shared connection, made anew if it broke.
-    async fn sender(&self) -> Result<SendRequest<Full<Bytes>>, Error> {
-        let mut shared = self.sender.lock().await;
-        if let Some(sender) = shared.as_ref().filter(|sender| !sender.is_closed()) {
-            return Ok(sender.clone());
-        }
-        let access = &self.access;
-        let address = format!("{}:{}", access.host, access.port);
-        let unreachable = |why: String| Error::Unreachable {
-            address: address.clone(),
-            why,
-        };
-        let stream = TcpStream::connect((access.host.as_str(), access.port))
+pub(crate) async fn until<T>(
+    deadline: Option<Instant>,
+    work: impl Future<Output = T>,
+) -> Result<T> {
+    match deadline {
+        Some(deadline) => timeout_at(deadline, work)
             .await
-            .map_err(|error| unreachable(go::dial(&address, &error)))?;
-        // Only small messages suffer from a failure here.
-        let _ = stream.set_nodelay(true);
-        let stream = TlsConnector::from(Arc::clone(&access.tls))
-            .connect(access.name.clone(), stream)
-            .await
-            .map_err(|error| unreachable(go::stream(&error)))?;
-        let (sender, connection) = hyper::client::conn::http2::Builder::new(TokioExecutor::new())
-            .handshake(TokioIo::new(stream))
-            .await
-            .map_err(|error| unreachable(error.to_string()))?;
-        // Its end shows at the next request, which connects again.
-        tokio::spawn(connection);
-        *shared = Some(sender.clone());
-        Ok(sender)
+            .map_err(|_| Error::TimedOut),
+        None => Ok(work.await),
     }
 }
 
-async fn collect(response: Response<Incoming>) -> Result<Bytes, Error> {
-    let body = tokio::time::timeout(TIMEOUT, response.into_body().collect())
-        .await
-        .map_err(|_| Error::Connection("the answer does not end".into()))?;
-    Ok(body
-        .map_err(|error| Error::Connection(error.to_string()))?
-        .to_bytes())
+async fn read(response: Response<Incoming>, deadline: Option<Instant>) -> Result<Bytes> {
+    Ok(until(deadline, net::http::read(response.into_body(), usize::MAX)).await??)
 }
 
-async fn refused(response: Response<Incoming>) -> Error {
-    let code = response.status();
-    match collect(response).await {
-        Ok(body) => {
-            let status = serde_json::from_slice(&body).unwrap_or_else(
-                |_| serde_json::json!({ "message": String::from_utf8_lossy(&body).trim() }),
-            );
-            Error::Status {
-                code,
-                status: Box::new(status),
-            }
-        }
+async fn rejection(response: Response<Incoming>, deadline: Option<Instant>) -> Error {
+    let status = response.status();
+    match read(response, deadline).await {
+        Ok(body) => failure(status, &body),
         Err(error) => error,
     }
 }

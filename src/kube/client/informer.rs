@@ -10,7 +10,7 @@ use parking_lot::{Mutex, RwLock};
 use serde_json::Value;
 use tokio::sync::watch;
 
-use crate::{Client, Event};
+use crate::{Change, Client};
 
 type Handler = Box<dyn Fn(Option<&Value>, Option<&Value>) + Send + Sync>;
 
@@ -169,23 +169,17 @@ impl Store {
     }
 
     async fn once(&self, client: &Client) -> crate::Result<()> {
-        let mut list = client.list(self.resource, "", &self.query).await?;
-        let version = object::resource_version(&list).to_string();
-        let items = match list.get_mut("items").map(Value::take) {
-            Some(Value::Array(items)) => items,
-            _ => Vec::new(),
-        };
-        self.replace(items);
-        self.synced.send_replace(true);
-        let mut watch = client.watch(self.resource, &version, &self.query).await?;
-        // However the watch ends, the next step is a new list.
-        while let Ok(Some(event)) = watch.next().await {
-            match event {
-                Event::Applied(object) => self.put(object),
-                Event::Deleted(object) => self.remove(&object::key(&object)),
-                Event::Bookmark(_) => {}
+        let path = format!("{}?{}", self.resource.path("", ""), self.query);
+        let apply = |change| match change {
+            Change::Listed(items) => {
+                self.replace(items);
+                self.synced.send_replace(true);
             }
-        }
-        Ok(())
+            Change::Applied(object) => self.put(object),
+            Change::Deleted(object) => self.remove(&object::key(&object)),
+        };
+        client
+            .list_and_watch(path.trim_end_matches('?'), &apply)
+            .await
     }
 }

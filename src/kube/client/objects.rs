@@ -5,7 +5,7 @@ use kube_api::object;
 use kube_api::resources::Resource;
 use serde_json::{Value, json};
 
-use crate::{Client, Patch, Result, Watch};
+use crate::{Client, Result};
 
 fn path(resource: &Resource, namespace: &str, name: &str, sub: &str) -> String {
     let path = resource.path(namespace, name);
@@ -69,7 +69,7 @@ impl Client {
         patch: &Value,
     ) -> Result<Value> {
         let path = path(resource, namespace, name, sub);
-        self.patch_path(&path, Patch::Merge, patch).await
+        self.patch_path(&path, patch).await
     }
 
     /// Deletes an object. `uid` is a precondition and `policy` the propagation policy; either
@@ -96,14 +96,5 @@ impl Client {
     /// Deletes all objects of a kind in a namespace.
     pub async fn delete_all(&self, resource: &Resource, namespace: &str) -> Result<()> {
         self.delete(resource, namespace, "", "", "Background").await
-    }
-
-    /// Watches all namespaces, starting after a resource version.
-    pub async fn watch(&self, resource: &Resource, version: &str, query: &str) -> Result<Watch> {
-        let path = format!(
-            "{}?watch=true&allowWatchBookmarks=true&resourceVersion={version}&{query}",
-            resource.path("", "")
-        );
-        self.watch_path(path.trim_end_matches('&')).await
     }
 }

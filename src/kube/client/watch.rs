@@ -1,83 +1,118 @@
-//! Watch streams.
+//! Streamed responses: watches and logs.
 
-use bytes::{Buf, BytesMut};
+use bytes::Bytes;
 use http::StatusCode;
-use http_body_util::BodyExt;
-use hyper::body::Incoming;
+use kube_api::object;
+use net::http::Incoming;
 use serde_json::Value;
+use tokio::time::Instant;
 
-use crate::Error;
+use crate::{Client, Error, Result, client::until};
 
-/// One change.
-#[derive(Debug, Clone)]
-pub enum Event {
-    /// Added or modified.
+/// What [`Client::list_and_watch`] reports.
+#[derive(Debug)]
+pub enum Change {
+    /// All objects. They replace whatever was known before.
+    Listed(Vec<Value>),
+    /// An object was added or modified.
     Applied(Value),
     Deleted(Value),
-    /// A bookmark; only the object's `resourceVersion` is meaningful.
-    Bookmark(Value),
 }
 
-/// A running watch; dropping it ends it.
-pub struct Watch {
+impl Client {
+    /// Lists a collection, then watches it. `path` may have a query with selectors.
+    ///
+    /// Fails if the list fails or the watch cannot start. However a running watch ends, the
+    /// result is `Ok`, and the caller should list again.
+    pub async fn list_and_watch(&self, path: &str, report: &(dyn Fn(Change) + Sync)) -> Result<()> {
+        let mut list = self.get_path(path).await?;
+        let items = list.get_mut("items").and_then(Value::as_array_mut);
+        report(Change::Listed(
+            items.map(std::mem::take).unwrap_or_default(),
+        ));
+        let path = format!(
+            "{path}{}watch=true&allowWatchBookmarks=true&resourceVersion={}",
+            if path.contains('?') { '&' } else { '?' },
+            object::resource_version(&list)
+        );
+        let mut lines = self.stream(&path, "application/json").await?;
+        lines.deadline = None;
+        while let Ok(Some(mut event)) = lines.event().await {
+            match event["type"].as_str() {
+                Some("ADDED" | "MODIFIED") => report(Change::Applied(event["object"].take())),
+                Some("DELETED") => report(Change::Deleted(event["object"].take())),
+                Some("BOOKMARK") => {}
+                _ => break,
+            }
+        }
+        Ok(())
+    }
+}
+
+/// A streamed body. Dropping it ends the request. Its methods are cancel-safe.
+pub struct Lines {
     body: Incoming,
-    buffer: BytesMut,
+    buffer: Vec<u8>,
+    done: bool,
+    deadline: Option<Instant>,
 }
 
-impl Watch {
-    pub(crate) fn new(body: Incoming) -> Self {
+impl Lines {
+    pub(crate) fn new(body: Incoming, deadline: Option<Instant>) -> Self {
         Self {
             body,
-            buffer: BytesMut::new(),
+            buffer: Vec::new(),
+            done: false,
+            deadline,
         }
     }
 
-    /// The next event, or `None` when the server ended the watch. Cancel-safe.
-    ///
-    /// # Errors
-    /// The connection broke, or the server sent an error (410 means: list again).
-    pub async fn next(&mut self) -> Result<Option<Event>, Error> {
+    /// The next bytes as they arrive; `None` at the end. Do not mix with [`Lines::line`].
+    pub async fn chunk(&mut self) -> Result<Option<Bytes>> {
+        Ok(until(self.deadline, net::http::chunk(&mut self.body)).await??)
+    }
+
+    /// The next line without its line break; `None` at the end.
+    pub async fn line(&mut self) -> Result<Option<Vec<u8>>> {
         loop {
-            if let Some(end) = self.buffer.iter().position(|byte| *byte == b'\n') {
-                let line = self.buffer.split_to(end);
-                self.buffer.advance(1);
-                if line.is_empty() {
-                    continue;
-                }
-                return event(&line).map(Some);
+            if let Some(at) = self.buffer.iter().position(|&b| b == b'\n') {
+                let rest = self.buffer.split_off(at + 1);
+                let mut line = std::mem::replace(&mut self.buffer, rest);
+                line.pop();
+                return Ok(Some(line));
             }
-            match self.body.frame().await {
-                None => return Ok(None),
-                Some(Err(error)) => return Err(Error::Connection(error.to_string())),
-                Some(Ok(frame)) => {
-                    if let Ok(data) = frame.into_data() {
-                        self.buffer.extend_from_slice(&data);
-                    }
-                }
+            if self.done {
+                let rest = std::mem::take(&mut self.buffer);
+                return Ok((!rest.is_empty()).then_some(rest));
+            }
+            match self.chunk().await? {
+                Some(data) => self.buffer.extend_from_slice(&data),
+                None => self.done = true,
             }
         }
     }
-}
 
-fn event(line: &[u8]) -> Result<Event, Error> {
-    let broken = |what: &str| Error::Connection(format!("a watch event {what}"));
-    let mut event: Value =
-        serde_json::from_slice(line).map_err(|error| broken(&format!("is no JSON: {error}")))?;
-    let object = event["object"].take();
-    match event["type"].as_str() {
-        Some("ADDED" | "MODIFIED") => Ok(Event::Applied(object)),
-        Some("DELETED") => Ok(Event::Deleted(object)),
-        Some("BOOKMARK") => Ok(Event::Bookmark(object)),
-        Some("ERROR") => {
-            let code = object["code"]
-                .as_u64()
-                .and_then(|code| u16::try_from(code).ok());
-            let code = code.and_then(|code| StatusCode::from_u16(code).ok());
-            Err(Error::Status {
-                code: code.unwrap_or(StatusCode::INTERNAL_SERVER_ERROR),
-                status: Box::new(object),
-            })
+    /// The next watch event; `None` at the end or after the timeout. An `ERROR` event becomes
+    /// an [`Error::Status`].
+    pub async fn event(&mut self) -> Result<Option<Value>> {
+        let line = match self.line().await {
+            Ok(Some(line)) => line,
+            Ok(None) | Err(Error::TimedOut) => return Ok(None),
+            Err(e) => return Err(e),
+        };
+        let event: Value = serde_json::from_slice(&line).map_err(|e| {
+            Error::Malformed(format!(
+                "unable to decode an event from the watch stream: {e}"
+            ))
+        })?;
+        if event["type"] == "ERROR" {
+            let status = event["object"].clone();
+            let code = status["code"]
+                .to_string()
+                .parse()
+                .unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
+            return Err(Error::Status { code, status });
         }
-        _ => Err(broken("has no known type")),
+        Ok(Some(event))
     }
 }

@@ -2,20 +2,13 @@
 //! probes: HTTPS with a certificate made at the start, as the real ones do when they are
 //! given none.
 
-use std::convert::Infallible;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use http::{Request, Response, StatusCode};
-use http_body_util::Full;
-use hyper::body::Incoming;
-use hyper::service::service_fn;
-use hyper_util::rt::TokioIo;
-use rustls::ServerConfig;
-use rustls::pki_types::{PrivateKeyDer, PrivatePkcs8KeyDer};
+use net::http::{Body, Handler, Incoming, Server};
+use net::tls::{self, ClientAuth, ServerConfig};
 use tokio::net::TcpListener;
-use tokio_rustls::TlsAcceptor;
 
 use crate::flags::Flags;
 
@@ -39,46 +32,26 @@ pub async fn serve(flags: &Flags, default_port: i64) -> Result<(), String> {
     let listener = TcpListener::bind((address, port))
         .await
         .map_err(|e| format!("failed to create listener: listen tcp {address}:{port}: {e}"))?;
-    let acceptor = TlsAcceptor::from(Arc::new(self_signed(address)?));
-    tokio::spawn(async move {
-        loop {
-            let Ok((stream, _)) = listener.accept().await else {
-                continue;
-            };
-            let acceptor = acceptor.clone();
-            tokio::spawn(async move {
-                // Whoever breaks off learns nothing; there is nobody to tell.
-                let Ok(stream) = acceptor.accept(stream).await else {
-                    return;
-                };
-                let _ = hyper::server::conn::http1::Builder::new()
-                    .serve_connection(TokioIo::new(stream), service_fn(answer))
-                    .await;
-            });
-        }
-    });
+    let handler: Handler = Arc::new(|request| Box::pin(answer(request)));
+    tokio::spawn(Server::default().listen(listener, Some(self_signed(address)?), handler));
     Ok(())
 }
 
-async fn answer(request: Request<Incoming>) -> Result<Response<Full<Bytes>>, Infallible> {
+async fn answer(request: Request<Incoming>) -> Response<Body> {
     let (status, text) = match request.uri().path() {
         "/healthz" | "/livez" | "/readyz" => (StatusCode::OK, "ok"),
         // Everything else wants a user who may see it, and none is asked for here.
         _ => (StatusCode::FORBIDDEN, "Forbidden\n"),
     };
-    let mut response = Response::new(Full::new(Bytes::from_static(text.as_bytes())));
+    let mut response = Response::new(text.into());
     *response.status_mut() = status;
-    Ok(response)
+    response
 }
 
 fn self_signed(address: IpAddr) -> Result<ServerConfig, String> {
     let names = vec![address.to_string(), "localhost".to_owned()];
     let made = rcgen::generate_simple_self_signed(names).map_err(|e| e.to_string())?;
-    let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(made.signing_key.serialize_der()));
-    ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
-        .with_safe_default_protocol_versions()
-        .map_err(|e| e.to_string())?
-        .with_no_client_auth()
-        .with_single_cert(vec![made.cert.der().clone()], key)
-        .map_err(|e| e.to_string())
+    let (certificate, key) = (made.cert.pem(), made.signing_key.serialize_pem());
+    let pair = tls::key_pair(certificate.as_bytes(), key.as_bytes()).map_err(|e| e.to_string())?;
+    Ok(tls::server(pair, ClientAuth::None))
 }

@@ -95,7 +95,7 @@ fn answer(authority: &Authority, current: &Value) -> Result<Option<Value>> {
                 "status.certificate",
                 json!(base64.encode(pem)),
             ),
-            Err(error) => return Err(Error::Connection(error)),
+            Err(error) => return Err(Error::Config(error)),
         },
         Err(why) => {
             let time = kube_api::time::rfc3339(now());

@@ -1,6 +1,6 @@
 //! The context of a running command: its flags, kubeconfig, client and namespace.
 
-use crate::client::{Access, Client};
+use crate::client::{AGENT, Client};
 use crate::error::{Outcome, fail};
 use crate::files;
 use crate::flags::Flags;
@@ -123,21 +123,19 @@ impl Cx {
         if let Some(client) = self.client.get() {
             return Ok(client);
         }
-        let mut access = Access::new(self.chosen()?);
+        let mut config = kube_client::Config::from_context(self.chosen()?, AGENT)?;
         if !self.text("as").is_empty() {
-            access
-                .extra_headers
-                .push(("Impersonate-User".to_owned(), self.text("as").to_owned()));
+            config
+                .headers
+                .push(("Impersonate-User", self.text("as").to_owned()));
         }
         if !self.text("as-uid").is_empty() {
-            access
-                .extra_headers
-                .push(("Impersonate-Uid".to_owned(), self.text("as-uid").to_owned()));
+            config
+                .headers
+                .push(("Impersonate-Uid", self.text("as-uid").to_owned()));
         }
         for group in self.flags.list("as-group") {
-            access
-                .extra_headers
-                .push(("Impersonate-Group".to_owned(), group.to_owned()));
+            config.headers.push(("Impersonate-Group", group.to_owned()));
         }
         if (self.flags.given("as-group") || self.flags.given("as-uid"))
             && self.text("as").is_empty()
@@ -156,9 +154,9 @@ impl Cx {
                 );
             };
             let limit = u64::try_from(nanos).unwrap_or(0);
-            access.timeout = (limit > 0).then(|| std::time::Duration::from_nanos(limit));
+            config.timeout = (limit > 0).then(|| std::time::Duration::from_nanos(limit));
         }
-        let client = Client::new(&access)?;
+        let client = Client::new(config);
         Ok(self.client.get_or_init(|| client))
     }
 }

@@ -22,11 +22,6 @@ pub enum Error {
     /// One of the two, with what was asked: `Get "https://…"`.
     #[error("{0}: {1}")]
     Unreached(String, Box<Error>),
-    /// `--request-timeout` ended an answer that was under way.
-    #[error(
-        "context deadline exceeded (Client.Timeout or context cancellation while reading body)"
-    )]
-    TimedOut,
     /// Anything else: printed after `error: `.
     #[error("{0}")]
     Message(String),
@@ -78,6 +73,19 @@ impl From<kube_api::kubeconfig::KubeconfigError> for Error {
     }
 }
 
+impl From<kube_client::Error> for Error {
+    fn from(e: kube_client::Error) -> Self {
+        match e {
+            kube_client::Error::Status { status, .. } => Self::Status(status),
+            kube_client::Error::NoResponse { request, cause } => {
+                Self::Unreached(request, Box::new(Self::Connect(cause.to_string())))
+            }
+            kube_client::Error::Interrupted(cause) => Self::Connect(cause.to_string()),
+            other => Self::Message(other.to_string()),
+        }
+    }
+}
+
 impl Error {
     /// One of several failures collapses to itself; none is success.
     pub fn collect(mut errors: Vec<Error>) -> Outcome {
@@ -109,20 +117,6 @@ impl Error {
     /// Whether the server says that the object is there already.
     pub fn is_already_exists(&self) -> bool {
         self.reason() == "AlreadyExists"
-    }
-
-    /// With the request that failed, if the server was not reached at all.
-    #[must_use]
-    pub fn asked(self, method: &http::Method, url: &str) -> Self {
-        match self {
-            Self::Refused(_) | Self::Connect(_) => {
-                // As Go has it: `Get`.
-                let (first, rest) = method.as_str().split_at(1);
-                let asked = format!("{first}{} {}", rest.to_lowercase(), quote(url));
-                Self::Unreached(asked, Box::new(self))
-            }
-            other => other,
-        }
     }
 
     /// Its text behind another, as errors are wrapped in Go.

@@ -18,7 +18,6 @@ mod print;
 mod record;
 mod source;
 mod terminal;
-mod tls;
 mod verbs;
 mod websocket;
 mod wrap;

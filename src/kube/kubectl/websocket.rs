@@ -3,13 +3,10 @@
 use crate::client::Client;
 use crate::error::{Error, Outcome};
 use base64::Engine as _;
-use hyper::upgrade::Upgraded;
-use hyper_util::rt::TokioIo;
+use net::Stream;
 use std::collections::hash_map::RandomState;
 use std::hash::BuildHasher as _;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, ReadHalf, WriteHalf};
-
-type Stream = TokioIo<Upgraded>;
 
 /// The longest frame that is taken; the API server sends 32 KiB at most.
 const LONGEST: u64 = 16 * 1024 * 1024;
@@ -61,7 +58,6 @@ pub async fn connect(client: &Client, path: &str, protocols: &[&str]) -> Outcome
     ];
     let (head, stream) = client.upgrade(path, &headers).await?;
     let protocol = head
-        .headers()
         .get("sec-websocket-protocol")
         .and_then(|v| v.to_str().ok())
         .unwrap_or_default()

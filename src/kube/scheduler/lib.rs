@@ -235,7 +235,7 @@ impl Scheduler {
             Ok(_) => {
                 let message = format!("Successfully assigned {namespace}/{name} to {node}");
                 self.events
-                    .newer("Binding")
+                    .with_action("Binding")
                     .normal(pod, "Scheduled", message);
                 Ok(())
             }
@@ -244,7 +244,7 @@ impl Scheduler {
                 if error.is_not_found() || error.is_conflict() {
                     return Ok(());
                 }
-                self.events.newer("Scheduling").warning(
+                self.events.with_action("Scheduling").warning(
                     pod,
                     "FailedScheduling",
                     format!("binding rejected: {error}"),
@@ -256,7 +256,7 @@ impl Scheduler {
 
     async fn unschedulable(&self, pod: &Value, why: &str) -> Result<()> {
         self.events
-            .newer("Scheduling")
+            .with_action("Scheduling")
             .warning(pod, "FailedScheduling", why);
         let before = object::condition(pod, "PodScheduled");
         let same =

@@ -25,7 +25,6 @@ mod simulate;
 mod state;
 mod status;
 mod volumes;
-mod words;
 mod worker;
 
 pub use crictl::run_crictl;
@@ -33,7 +32,7 @@ pub use kubeadm::run_kubeadm;
 
 use std::{ffi::OsString, net::Ipv4Addr, process::ExitCode, time::Duration};
 
-use kube_client::{Access, Client};
+use kube_client::Client;
 use tokio::sync::{mpsc, watch};
 
 use crate::{
@@ -100,7 +99,10 @@ async fn run(config: Config) -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    let client = Client::new(access, "kubelet/v1.32.4 (linux/amd64)");
+    let client = Client::new(kube_client::Config {
+        timeout: Some(std::time::Duration::from_secs(10)),
+        ..access
+    });
     let (told, told_rx) = mpsc::unbounded_channel();
     let (files, files_rx) = mpsc::unbounded_channel();
     let (changes, changes_rx) = mpsc::unbounded_channel();
@@ -144,7 +146,7 @@ async fn run(config: Config) -> ExitCode {
 
 /// What the kubelet can't do without; its unit starts it again and again until it is
 /// there.
-fn access(config: &Config) -> Result<Access, String> {
+fn access(config: &Config) -> Result<kube_client::Config, String> {
     let stat = |path: &std::path::Path| std::fs::metadata(path).map_err(|error| go::errno(&error));
     if let Err(why) = stat(&config.client_ca)
         && !config.client_ca.as_os_str().is_empty()
@@ -172,6 +174,6 @@ fn access(config: &Config) -> Result<Access, String> {
             ),
         });
     }
-    Access::from_kubeconfig(&config.kubeconfig)
+    kube_client::Config::from_kubeconfig(&config.kubeconfig, "kubelet/v1.32.4 (linux/amd64)")
         .map_err(|error| format!("failed to run Kubelet: invalid kubeconfig: {error}"))
 }

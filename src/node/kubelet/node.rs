@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use kube_api::object;
-use kube_client::{Client, Patch};
+use kube_client::Client;
 use serde_json::{Value, json};
 use tokio::sync::watch;
 
@@ -43,7 +43,7 @@ pub async fn run(client: Client, config: Config, known: watch::Sender<Known>) {
             Err(_) if failures < 30 => {}
             Err(error) => {
                 let node = config.node.as_str();
-                let error = crate::words::get(&error, &format!("/api/v1/nodes/{node}"));
+                let error = error.to_string();
                 if registered {
                     let text = format!("error getting node {node:?}: {error}");
                     crate::log::error("Error updating node status, will retry", &[("err", &text)]);
@@ -96,7 +96,7 @@ async fn heartbeat(
     });
     let status = json!({ "status": status(config, object::at(&node, "status")) });
     client
-        .patch_path(&format!("{path}/status"), Patch::Merge, &status)
+        .patch_path(&format!("{path}/status"), &status)
         .await?;
     renew_lease(client, config, object::uid(&node)).await
 }
@@ -113,7 +113,7 @@ async fn renew_lease(
         "holderIdentity": config.node, "leaseDurationSeconds": 40, "renewTime": now,
     });
     let patch = json!({ "spec": spec });
-    match client.patch_path(&path, Patch::Merge, &patch).await {
+    match client.patch_path(&path, &patch).await {
         Err(error) if error.is_not_found() => {
             let lease = json!({
                 "apiVersion": "coordination.k8s.io/v1",

@@ -1,22 +1,14 @@
 //! Probes of containers that run for real.
 
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 
 use kube_api::object;
-use rustls::{
-    ClientConfig, DigitallySignedStruct, SignatureScheme,
-    client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
-    crypto::{CryptoProvider, ring, verify_tls12_signature, verify_tls13_signature},
-};
-use rustls_pki_types::{CertificateDer, ServerName, UnixTime};
+use net::Dialer;
+use net::http::{Body, Pool};
+use net::tls::{self, Trust};
 use sandbox::{Exec, container::Container};
 use serde_json::Value;
-use tokio::{
-    io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt},
-    net::TcpStream,
-    sync::mpsc,
-    time::Instant,
-};
+use tokio::{sync::mpsc, time::Instant};
 
 /// How long a new container is looked at often, at least, and how often that is.
 const EAGER: Duration = Duration::from_secs(10);
@@ -184,7 +176,8 @@ fn url(get: &Value, address: &str) -> String {
     let https = object::text(get, "scheme").eq_ignore_ascii_case("https");
     let scheme = if https { "https" } else { "http" };
     let (socket, path) = (socket(get, address), object::text(get, "path"));
-    format!("{scheme}://{socket}{path}")
+    let path = path.strip_prefix('/').unwrap_or(path);
+    format!("{scheme}://{socket}/{path}")
 }
 
 async fn once(spec: &Value, address: &str, container_id: &str) -> Result<(), String> {
@@ -192,10 +185,11 @@ async fn once(spec: &Value, address: &str, container_id: &str) -> Result<(), Str
         http(object::at(spec, "httpGet"), address).await
     } else if spec.get("tcpSocket").is_some() {
         let socket = socket(object::at(spec, "tcpSocket"), address);
-        TcpStream::connect(&socket)
+        Dialer::tcp(&socket, None)
+            .dial()
             .await
             .map(drop)
-            .map_err(|error| go::dial(&socket, &error))
+            .map_err(|error| error.to_string())
     } else if spec.get("exec").is_some() {
         let argv = object::list(spec, "exec.command")
             .iter()
@@ -221,122 +215,26 @@ async fn once(spec: &Value, address: &str, container_id: &str) -> Result<(), Str
 }
 
 async fn http(get: &Value, address: &str) -> Result<(), String> {
-    let host = match object::text(get, "host") {
-        "" => address,
-        host => host,
-    };
-    let path = object::text(get, "path");
-    let https = object::text(get, "scheme").eq_ignore_ascii_case("https");
     let url = url(get, address);
     let failed = |error: String| format!("Get \"{url}\": {error}");
-    let socket = socket(get, address);
-    let stream = TcpStream::connect(&socket)
+    // Kubernetes documents that probes do not verify certificates.
+    let tls = url
+        .starts_with("https:")
+        .then(|| tls::client(Trust::Any, None));
+    let request = http::Request::get(&url)
+        .header("user-agent", "kube-probe/1.32")
+        .header("accept", "*/*")
+        .header("connection", "close")
+        .body(Body::empty())
+        .map_err(|error| failed(error.to_string()))?;
+    let pool = Pool::new(Dialer::tcp(&socket(get, address), tls));
+    let response = pool
+        .send(request)
         .await
-        .map_err(|error| failed(go::dial(&socket, &error)))?;
-    let status = if https {
-        let name =
-            ServerName::try_from(host.to_owned()).map_err(|error| failed(error.to_string()))?;
-        let stream = tokio_rustls::TlsConnector::from(blind_tls())
-            .connect(name, stream)
-            .await
-            .map_err(|error| failed(error.to_string()))?;
-        exchange(stream, host, path).await
-    } else {
-        exchange(stream, host, path).await
-    };
-    match status.map_err(failed)? {
+        .map_err(|error| failed(error.to_string()))?;
+    match response.status().as_u16() {
         200..=399 => Ok(()),
         code => Err(format!("HTTP probe failed with statuscode: {code}")),
-    }
-}
-
-async fn exchange<S: AsyncRead + AsyncWrite + Unpin>(
-    mut stream: S,
-    host: &str,
-    path: &str,
-) -> Result<u16, String> {
-    let request = format!(
-        "GET {path} HTTP/1.1\r\nHost: {host}\r\nUser-Agent: kube-probe/1.32\r\nAccept: */*\r\n\
-         Connection: close\r\n\r\n"
-    );
-    stream
-        .write_all(request.as_bytes())
-        .await
-        .map_err(|error| error.to_string())?;
-    let mut head = [0; 64];
-    let mut length = 0;
-    while length < 12 {
-        let count = stream
-            .read(&mut head[length..])
-            .await
-            .map_err(|error| error.to_string())?;
-        if count == 0 {
-            return Err("EOF".into());
-        }
-        length += count;
-    }
-    let line = String::from_utf8_lossy(&head[..length]);
-    line.get(9..12)
-        .and_then(|code| code.parse().ok())
-        .ok_or_else(|| format!("malformed HTTP response {line:?}"))
-}
-
-/// Probes do not verify whom they talk to, as Kubernetes documents it.
-fn blind_tls() -> Arc<ClientConfig> {
-    let provider = Arc::new(ring::default_provider());
-    let config = ClientConfig::builder_with_provider(Arc::clone(&provider))
-        .with_protocol_versions(rustls::ALL_VERSIONS)
-        .map(|builder| {
-            builder
-                .dangerous()
-                .with_custom_certificate_verifier(Arc::new(Anyone(provider)))
-                .with_no_client_auth()
-        });
-    Arc::new(config.expect("ring supports every version of TLS"))
-}
-
-#[derive(Debug)]
-struct Anyone(Arc<CryptoProvider>);
-
-impl ServerCertVerifier for Anyone {
-    fn verify_server_cert(
-        &self,
-        _: &CertificateDer<'_>,
-        _: &[CertificateDer<'_>],
-        _: &ServerName<'_>,
-        _: &[u8],
-        _: UnixTime,
-    ) -> Result<ServerCertVerified, rustls::Error> {
-        Ok(ServerCertVerified::assertion())
-    }
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        cert: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        verify_tls12_signature(
-            message,
-            cert,
-            signed,
-            &self.0.signature_verification_algorithms,
-        )
-    }
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        cert: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        verify_tls13_signature(
-            message,
-            cert,
-            signed,
-            &self.0.signature_verification_algorithms,
-        )
-    }
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.0.signature_verification_algorithms.supported_schemes()
     }
 }
 

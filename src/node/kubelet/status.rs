@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use kube_client::{Client, Patch};
+use kube_client::Client;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
@@ -31,9 +31,7 @@ pub async fn run(client: Client, mut pushes: mpsc::UnboundedReceiver<Push>) {
         }
         while let Some((path, push)) = waiting.pop_first() {
             let patch = json!({ "metadata": { "uid": push.uid }, "status": push.status });
-            let result = client
-                .patch_path(&format!("{path}/status"), Patch::Merge, &patch)
-                .await;
+            let result = client.patch_path(&format!("{path}/status"), &patch).await;
             // The server refused it for good: the Pod is gone, or is another one.
             let settled = result.as_ref().is_ok_and(|_| true)
                 || result

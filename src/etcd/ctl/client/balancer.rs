@@ -4,15 +4,22 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use net::Dialer;
+use net::http::{Connection, Keepalive};
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-use super::connect::{self, Connection, Dialer};
 use super::endpoint::{self, Scheme};
 use super::error::RpcError;
 use super::login::Login;
 use super::{Config, tls};
 use crate::exit::Exit;
+
+/// grpc-go's limit for one connection attempt (`minConnectTimeout`).
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// grpc-go does not ping more often.
+const MIN_PING_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Pause after the first failed attempt; grows to [`MAX_PAUSE`].
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
@@ -39,6 +46,7 @@ impl Shared {
 
 /// A set of connections, one per endpoint.
 pub struct Balancer {
+    keepalive: Keepalive,
     dialers: Vec<Dialer>,
     shared: Arc<Shared>,
     login: Option<Arc<Login>>,
@@ -62,6 +70,10 @@ impl Balancer {
         Ok(Self {
             dialers,
             shared,
+            keepalive: Keepalive {
+                interval: config.keepalive_time.max(MIN_PING_INTERVAL),
+                timeout: config.keepalive_timeout,
+            },
             login: config.login.clone(),
         })
     }
@@ -73,14 +85,14 @@ impl Balancer {
         let tls = match (scheme, credentials) {
             (Scheme::Plain, _) | (Scheme::Either, None) => None,
             (_, Some(credentials)) => Some(credentials.config.clone()),
-            (Scheme::Tls, None) => Some(tls::system()?),
+            (Scheme::Tls, None) => Some(tls::from_files("", "", "")?),
         };
         Ok(Dialer {
             address,
             tls,
             server_name: credentials.and_then(|credentials| credentials.server_name.clone()),
-            keepalive_time: config.keepalive_time,
-            keepalive_timeout: config.keepalive_timeout,
+            timeout: CONNECT_TIMEOUT,
+            handshake_timeout: CONNECT_TIMEOUT,
         })
     }
 
@@ -129,25 +141,30 @@ impl Balancer {
             return;
         }
         for (index, dialer) in self.dialers.iter().enumerate() {
-            tokio::spawn(keep_connected(index, dialer.clone(), self.shared.clone()));
+            tokio::spawn(keep_connected(
+                index,
+                dialer.clone(),
+                self.keepalive,
+                self.shared.clone(),
+            ));
         }
     }
 }
 
 /// Reconnects whenever the connection closes.
-async fn keep_connected(index: usize, dialer: Dialer, shared: Arc<Shared>) {
+async fn keep_connected(index: usize, dialer: Dialer, keepalive: Keepalive, shared: Arc<Shared>) {
     let mut pause = FIRST_PAUSE;
     loop {
-        match connect::connect(&dialer).await {
-            Ok((connection, ended)) => {
+        match Connection::open(&dialer, keepalive).await {
+            Ok(connection) => {
                 pause = FIRST_PAUSE;
-                shared.lock().ready.push((index, connection));
+                shared.lock().ready.push((index, connection.clone()));
                 shared.changed.notify_waiters();
-                ended.await;
+                connection.closed().await;
                 shared.lock().ready.retain(|(other, _)| *other != index);
             }
             Err(error) => {
-                shared.lock().last_error = Some(error);
+                shared.lock().last_error = Some(error.grpc());
                 tokio::time::sleep(pause).await;
                 pause = pause.mul_f64(1.6).min(MAX_PAUSE);
             }

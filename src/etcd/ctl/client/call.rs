@@ -271,12 +271,10 @@ pub async fn next<R: prost::Message + Default>(
 async fn ready(
     balancer: &Balancer,
     deadline: Option<Instant>,
-) -> Result<Grpc<super::connect::Connection>, RpcError> {
+) -> Result<Grpc<net::http::Connection>, RpcError> {
     loop {
         let connection = balancer.pick(deadline).await?;
-        let origin = connection.origin();
-        let mut client =
-            Grpc::with_origin(connection, origin).max_decoding_message_size(usize::MAX);
+        let mut client = Grpc::new(connection).max_decoding_message_size(usize::MAX);
         // A connection that has closed meanwhile won't be picked again.
         if client.ready().await.is_ok() {
             return Ok(client);

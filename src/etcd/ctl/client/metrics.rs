@@ -1,45 +1,22 @@
 //! Fetches a member's `/metrics` over HTTP/1.1, on the same port as gRPC.
 
-use std::sync::Arc;
+use net::http::{Body, Pool};
 
-use http_body_util::{BodyExt as _, Empty};
-use hyper::body::Incoming;
-use hyper_util::rt::TokioIo;
-
+use super::Config;
 use super::balancer::Balancer;
-use super::{Config, connect};
 
 /// Fetches the page. The error message doesn't include the endpoint.
 pub async fn fetch(config: &Config, endpoint: &str) -> Result<String, String> {
-    let mut dialer = Balancer::dialer(config, endpoint).map_err(|exit| exit.to_string())?;
-    if let Some(tls) = &dialer.tls {
-        let mut tls = (**tls).clone();
-        tls.alpn_protocols = vec![b"http/1.1".to_vec()];
-        dialer.tls = Some(Arc::new(tls));
-    }
-    let (stream, _) = connect::stream(&dialer).await?;
-    let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream))
+    let dialer = Balancer::dialer(config, endpoint).map_err(|exit| exit.to_string())?;
+    let mut request = http::Request::new(Body::empty());
+    *request.uri_mut() = http::Uri::from_static("/metrics");
+    let response = Pool::new(dialer)
+        .send(request)
         .await
-        .map_err(|error| error.to_string())?;
-    tokio::spawn(async move {
-        // Connection errors are reported by the request.
-        let _ = connection.await;
-    });
-    let request = http::Request::get("/metrics")
-        .header(http::header::HOST, dialer.address.to_string())
-        .body(Empty::<&[u8]>::new())
-        .map_err(|error| error.to_string())?;
-    let response: http::Response<Incoming> = sender
-        .send_request(request)
-        .await
-        .map_err(|error| error.to_string())?;
+        .map_err(|e| e.grpc())?;
     let status = response.status();
-    let body = response
-        .into_body()
-        .collect()
-        .await
-        .map_err(|error| error.to_string())?
-        .to_bytes();
+    let body = net::http::read(response.into_body(), usize::MAX).await;
+    let body = body.map_err(|error| error.to_string())?;
     if !status.is_success() {
         return Err(format!("unexpected status {status}"));
     }

@@ -3,17 +3,14 @@
 
 mod balancer;
 mod call;
-mod connect;
 mod discovery;
 mod endpoint;
 mod error;
 pub mod keep_alive;
 pub mod login;
 pub mod metrics;
-mod preface;
 mod raw;
 mod tls;
-mod verify;
 mod watch;
 
 use std::pin::Pin;
@@ -27,12 +24,11 @@ use crate::flags::Invocation;
 
 pub use balancer::Balancer;
 pub use call::{CallOptions, Retry, both_streams, next, server_stream, unary};
-pub use connect::resolve;
 pub use discovery::find_endpoints;
 pub use error::RpcError;
 use login::Login;
 use tls::Credentials;
-pub use tls::{Wanted, from_files as tls_from_files, server_name};
+pub use tls::{Wanted, from_files as tls_from_files};
 pub use watch::{WatchEvent, Watcher};
 
 /// Name of the logger of most commands.

@@ -1,23 +1,13 @@
 //! One HTTP/1.1 request, with the failures of Go's `http.Transport` in its words.
 
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 
-use http_body_util::{BodyExt, Full};
-use hyper::body::Bytes;
-use hyper_util::rt::TokioIo;
-use rustls::ClientConfig;
-use tokio::{
-    io::{AsyncRead, AsyncWrite},
-    net::TcpStream,
-    time::timeout,
-};
-use tokio_rustls::TlsConnector;
+use net::http::{Body, Incoming, Pool};
+use net::tls::ClientConfig;
+use net::{Dialer, ErrorKind};
+use tokio::time::timeout;
 
 use super::{client::Failure, url::Url};
-use crate::client::{resolve, server_name};
-
-/// How long a TLS handshake may take.
-const HANDSHAKE: Duration = Duration::from_secs(10);
 
 /// What is asked.
 #[derive(Clone, Debug, Default)]
@@ -47,7 +37,7 @@ pub struct Answer {
 /// How connections are made.
 #[derive(Clone)]
 pub struct Transport {
-    pub tls: Arc<ClientConfig>,
+    pub tls: ClientConfig,
     pub dial_timeout: Duration,
     /// Limit of everything before the answer's body.
     pub header_timeout: Option<Duration>,
@@ -56,9 +46,6 @@ pub struct Transport {
     /// The name that a certificate must carry in the place of the URL's host.
     pub server_name: Option<String>,
 }
-
-trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
-impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 
 impl Transport {
     /// Asks at `url`, whose path and query are those of the request.
@@ -83,12 +70,9 @@ impl Transport {
             status: response.status().as_u16(),
             index: header("x-etcd-index"),
             location: header("location"),
-            body: response
-                .into_body()
-                .collect()
+            body: net::http::read(response.into_body(), usize::MAX)
                 .await
                 .map_err(|_| Failure::Other("unexpected EOF".to_owned()))?
-                .to_bytes()
                 .to_vec(),
         })
     }
@@ -97,7 +81,7 @@ impl Transport {
         &self,
         url: &Url,
         request: &Request,
-    ) -> Result<http::Response<hyper::body::Incoming>, Failure> {
+    ) -> Result<http::Response<Incoming>, Failure> {
         let other = |text: &str| Failure::Other(text.to_owned());
         if !matches!(url.scheme.as_str(), "http" | "https") {
             let scheme = crate::go::quote::quote(url.scheme.as_bytes());
@@ -108,15 +92,6 @@ impl Transport {
         if url.host.is_empty() {
             return Err(other("http: no Host in request URL"));
         }
-        let stream = self.connect(url).await?;
-        let (mut sender, connection) =
-            hyper::client::conn::http1::handshake::<_, Full<Bytes>>(TokioIo::new(stream))
-                .await
-                .map_err(|_| other("EOF"))?;
-        tokio::spawn(async move {
-            // What ended it is told by the request.
-            let _ = connection.await;
-        });
         let mut builder = http::Request::builder()
             .method(request.method)
             .uri(url.target())
@@ -130,69 +105,25 @@ impl Transport {
         }
         let body = request.body.clone().unwrap_or_default();
         let request = builder
-            .body(Full::new(Bytes::from(body)))
+            .body(Body::from(body))
             .map_err(|error| Failure::Other(error.to_string()))?;
-        sender.send_request(request).await.map_err(|error| {
-            if error.is_parse() {
-                return other(
-                    "net/http: HTTP/1.x transport connection broken: malformed HTTP response",
-                );
-            }
-            match std::error::Error::source(&error)
-                .and_then(|source| source.downcast_ref::<std::io::Error>())
-            {
-                Some(error) => Failure::Other(go::stream(error)),
-                None => other("EOF"),
-            }
-        })
-    }
-
-    async fn connect(&self, url: &Url) -> Result<Box<dyn Stream>, Failure> {
-        let address = url.address();
-        let dialed = timeout(self.dial_timeout, dial(&address)).await;
-        let tcp = dialed
-            .unwrap_or_else(|_| Err(format!(" {address}: i/o timeout")))
-            .map_err(|why| Failure::Connection(format!("dial tcp{why}")))?;
-        // A request is a few packets; waiting to fill them only adds delay.
-        let _ = tcp.set_nodelay(true);
-        if url.scheme == "http" {
-            return Ok(Box::new(tcp));
-        }
-        let host = address.rsplit_once(':').map_or("", |(host, _)| host);
-        let host = self.server_name.as_deref().unwrap_or(host);
-        let name = server_name(host.trim_matches(['[', ']'])).map_err(Failure::Other)?;
-        let shaken = timeout(
-            HANDSHAKE,
-            TlsConnector::from(self.tls.clone()).connect(name, tcp),
-        );
-        match shaken.await {
-            Ok(Ok(stream)) => Ok(Box::new(stream)),
-            Ok(Err(error)) => Err(Failure::Other(match go::stream(&error).as_str() {
-                "tls: first record does not look like a TLS handshake" => {
-                    "http: server gave HTTP response to HTTPS client".to_owned()
-                }
-                text => text.to_owned(),
-            })),
-            Err(_) => Err(Failure::Other("net/http: TLS handshake timeout".to_owned())),
-        }
+        let tls = (url.scheme == "https").then(|| self.tls.clone());
+        let pool = Pool::new(Dialer {
+            server_name: self.server_name.clone(),
+            timeout: self.dial_timeout,
+            ..Dialer::tcp(&url.address(), tls)
+        });
+        pool.send(request).await.map_err(failure)
     }
 }
 
-/// Opens a TCP connection. The error follows `dial tcp` in Go's text.
-async fn dial(address: &str) -> Result<TcpStream, String> {
-    let (host, port) = address.rsplit_once(':').unwrap_or((address, ""));
-    let port = port
-        .parse()
-        .map_err(|_| format!(": address {port}: invalid port"))?;
-    let mut first = None;
-    for candidate in resolve(host.trim_matches(['[', ']']), port).await? {
-        match TcpStream::connect(candidate).await {
-            Ok(stream) => return Ok(stream),
-            Err(error) => {
-                first
-                    .get_or_insert_with(|| format!(" {candidate}: connect: {}", go::errno(&error)));
-            }
+fn failure(error: net::Error) -> Failure {
+    let text = error.to_string();
+    match error.kind {
+        ErrorKind::Refused | ErrorKind::Dial => Failure::Connection(text),
+        _ if text == "tls: first record does not look like a TLS handshake" => {
+            Failure::Other("http: server gave HTTP response to HTTPS client".to_owned())
         }
+        _ => Failure::Other(text),
     }
-    Err(first.unwrap_or_else(|| format!(": lookup {host}: no such host")))
 }

@@ -8,17 +8,11 @@ use std::{
     time::Duration,
 };
 
-use axum::{Router, extract::Request};
-use hyper::service::service_fn;
-use hyper_util::{
-    rt::{TokioExecutor, TokioIo, TokioTimer},
-    server::conn::auto,
-};
-use tokio::{
-    io::{AsyncRead, AsyncWrite},
-    net::{TcpListener, TcpSocket, UnixListener},
-};
-use tokio_rustls::TlsAcceptor;
+use axum::Router;
+use net::Stream;
+use net::http::{Handler, Server};
+use net::tls::{Certificate, ServerConfig};
+use tokio::net::{TcpListener, TcpSocket, UnixListener};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tower::ServiceExt;
 use x509_parser::prelude::{FromDer, X509Certificate};
@@ -28,10 +22,6 @@ use crate::{
     tls::{PeerCheck, TlsError, TlsInfo},
 };
 
-/// How long a TLS handshake may take before the connection is given up.
-const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long a client may take to send the head of a request.
-const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
 /// Queue of connections that are not accepted yet.
 const BACKLOG: u32 = 1024;
 
@@ -129,7 +119,7 @@ pub async fn bind(url: &Url, options: SocketOptions) -> io::Result<Listener> {
 /// A listener's TLS configuration and client certificate checks.
 #[derive(Clone)]
 pub struct TlsEndpoint {
-    acceptor: TlsAcceptor,
+    config: ServerConfig,
     check: Arc<PeerCheck>,
     /// `client` or `peer`, for logging.
     what: &'static str,
@@ -142,21 +132,14 @@ impl TlsEndpoint {
     /// See [`TlsError`].
     pub fn new(info: &TlsInfo, what: &'static str, san: bool) -> Result<Self, TlsError> {
         Ok(Self {
-            acceptor: TlsAcceptor::from(info.server_config()?),
+            config: info.server_config()?,
             check: Arc::new(info.peer_check(san)),
             what,
         })
     }
 }
 
-/// HTTP/2 settings from the flags.
-#[derive(Clone, Copy, Debug)]
-pub struct Http2 {
-    /// `--max-concurrent-streams`.
-    pub max_concurrent_streams: u32,
-    /// `--grpc-keepalive-interval` and `--grpc-keepalive-timeout`; `None` sends no pings.
-    pub keepalive: Option<(Duration, Duration)>,
-}
+pub use net::http::ServerOptions as Http2;
 
 /// Stops a server in two steps: `graceful` lets requests in flight finish, `now` closes every
 /// connection.
@@ -191,7 +174,7 @@ pub async fn serve(
     let connections = TaskTracker::new();
     let server = Arc::new(Connections {
         tls,
-        builder: builder(http2),
+        server: Server::new(http2),
         router,
         stop: stop.clone(),
     });
@@ -201,9 +184,9 @@ pub async fn serve(
             accepted = accept(&listener) => accepted,
         };
         match accepted {
-            Ok(connection) => {
+            Ok((stream, address)) => {
                 let server = Arc::clone(&server);
-                connections.spawn(async move { server.run(connection).await });
+                connections.spawn(async move { server.run(stream, address).await });
             }
             Err(error) => {
                 crate::warn!("embed/etcd.go:882", "failed to accept a connection", "error" => go::errno(&error));
@@ -217,133 +200,65 @@ pub async fn serve(
     connections.wait().await;
 }
 
-enum Accepted {
-    Tcp(tokio::net::TcpStream, SocketAddr),
-    Unix(tokio::net::UnixStream),
-}
-
-async fn accept(listener: &Listener) -> io::Result<Accepted> {
+/// The next connection and the client's address, which a Unix socket does not have.
+async fn accept(listener: &Listener) -> io::Result<(Stream, Option<SocketAddr>)> {
     match listener {
         Listener::Tcp(listener) => {
             let (stream, address) = listener.accept().await?;
             // Only latency suffers from a failure here.
             let _ = stream.set_nodelay(true);
-            Ok(Accepted::Tcp(stream, address))
+            Ok((Box::new(stream), Some(address)))
         }
-        Listener::Unix(listener, _) => Ok(Accepted::Unix(listener.accept().await?.0)),
+        Listener::Unix(listener, _) => Ok((Box::new(listener.accept().await?.0), None)),
     }
-}
-
-fn builder(http2: Http2) -> auto::Builder<TokioExecutor> {
-    let mut builder = auto::Builder::new(TokioExecutor::new());
-    builder
-        .http1()
-        .timer(TokioTimer::new())
-        // Match Go's header capitalisation. This is only cosmetic.
-        .title_case_headers(true)
-        .header_read_timeout(HEAD_TIMEOUT);
-    let mut settings = builder.http2();
-    settings
-        .timer(TokioTimer::new())
-        .max_concurrent_streams(http2.max_concurrent_streams);
-    if let Some((interval, timeout)) = http2.keepalive {
-        settings
-            .keep_alive_interval(interval)
-            .keep_alive_timeout(timeout);
-    }
-    builder
 }
 
 struct Connections {
     tls: Option<TlsEndpoint>,
-    builder: auto::Builder<TokioExecutor>,
+    server: Server,
     router: Router,
     stop: Stop,
 }
 
 impl Connections {
-    async fn run(&self, accepted: Accepted) {
-        let remote = match &accepted {
-            Accepted::Tcp(_, address) => address.to_string(),
-            Accepted::Unix(_) => String::new(),
-        };
-        let Some(tls) = &self.tls else {
-            let remote = Remote {
-                address: remote,
-                ..Remote::default()
-            };
-            return match accepted {
-                Accepted::Tcp(stream, _) => self.http(stream, remote).await,
-                Accepted::Unix(stream) => self.http(stream, remote).await,
-            };
-        };
-        let mut secured = Remote {
-            address: remote,
-            secure: true,
+    async fn run(&self, mut stream: Stream, address: Option<SocketAddr>) {
+        let mut remote = Remote {
+            address: address
+                .map(|address| address.to_string())
+                .unwrap_or_default(),
+            secure: self.tls.is_some(),
             common_name: None,
         };
-        match accepted {
-            Accepted::Tcp(stream, address) => {
-                let stream =
-                    tokio::time::timeout(HANDSHAKE_TIMEOUT, tls.acceptor.accept(stream)).await;
-                let stream = match stream
-                    .unwrap_or_else(|_| Err(io::Error::new(io::ErrorKind::TimedOut, "i/o timeout")))
-                {
-                    Ok(stream) => stream,
-                    Err(error) => {
-                        return tls.rejected(&secured.address, None, &go::stream(&error));
-                    }
-                };
-                if !tls.check.is_empty() {
-                    let session = stream.get_ref().1;
-                    let chain = session.peer_certificates().unwrap_or_default();
-                    if let Err(reason) = tls.check.check(chain, address).await {
-                        return tls.rejected(&secured.address, session.server_name(), &reason);
-                    }
-                }
-                secured.common_name = common_name(stream.get_ref().1);
-                self.http(stream, secured).await;
+        if let Some(tls) = &self.tls {
+            let client = match net::tls::accept(tls.config.clone(), stream).await {
+                Ok(client) => client,
+                Err(error) => return tls.rejected(&remote.address, None, &error.to_string()),
+            };
+            if let Some(address) = address.filter(|_| !tls.check.is_empty())
+                && let Err(reason) = tls.check.check(&client.certificates, address).await
+            {
+                return tls.rejected(&remote.address, client.server_name.as_deref(), &reason);
             }
-            Accepted::Unix(stream) => match tls.acceptor.accept(stream).await {
-                Ok(stream) => {
-                    secured.common_name = common_name(stream.get_ref().1);
-                    self.http(stream, secured).await;
-                }
-                Err(error) => tls.rejected(&secured.address, None, &go::stream(&error)),
-            },
+            remote.common_name = common_name(&client.certificates);
+            stream = client.stream;
         }
-    }
-
-    async fn http(
-        &self,
-        stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
-        remote: Remote,
-    ) {
-        let service = service_fn(move |request: hyper::Request<hyper::body::Incoming>| {
-            let mut request: Request = request.map(axum::body::Body::new);
+        let router = self.router.clone();
+        let handler: Handler = Arc::new(move |mut request| {
             request.extensions_mut().insert(remote.clone());
-            self.router.clone().oneshot(request)
+            let response = router.clone().oneshot(request.map(axum::body::Body::new));
+            Box::pin(async { response.await.unwrap_or_else(|never| match never {}) })
         });
-        let connection = self.builder.serve_connection(TokioIo::new(stream), service);
-        tokio::pin!(connection);
-        let mut finishing = false;
-        loop {
-            tokio::select! {
-                // Connection errors aren't worth reporting.
-                _ = &mut connection => return,
-                () = self.stop.graceful.cancelled(), if !finishing => {
-                    finishing = true;
-                    connection.as_mut().graceful_shutdown();
-                }
-                () = self.stop.now.cancelled() => return,
-            }
+        let graceful = Box::pin(self.stop.graceful.cancelled());
+        tokio::select! {
+            () = self.server.serve_until(stream, handler, graceful) => {}
+            () = self.stop.now.cancelled() => {}
         }
     }
 }
 
 /// The client certificate's common name. If there are several, the last wins, as in Go.
-fn common_name(session: &rustls::ServerConnection) -> Option<String> {
-    let certificate = session.peer_certificates()?.first()?;
+fn common_name(chain: &[Certificate]) -> Option<String> {
+    let certificate = chain.first()?;
     let (_, certificate) = X509Certificate::from_der(certificate).ok()?;
     let names = certificate.subject().iter_common_name();
     let last = names.filter_map(|name| name.as_str().ok()).last();

@@ -244,7 +244,8 @@ fn http2(options: &Options) -> Http2 {
     let (interval, timeout) = (options.keepalive_interval, options.keepalive_timeout);
     Http2 {
         max_concurrent_streams: options.max_concurrent_streams,
-        keepalive: (!interval.is_zero() && !timeout.is_zero()).then_some((interval, timeout)),
+        keepalive: (!interval.is_zero() && !timeout.is_zero())
+            .then_some(net::http::Keepalive { interval, timeout }),
     }
 }
 

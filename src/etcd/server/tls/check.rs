@@ -8,11 +8,12 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use net::tls::{LeafCheck, Names};
 use rustls_pki_types::{CertificateDer, pem::PemObject};
-use x509_parser::prelude::{CertificateRevocationList, FromDer, GeneralName, X509Certificate};
+use x509_parser::prelude::{CertificateRevocationList, FromDer, X509Certificate};
 
 /// etcd's error for a certificate without an allowed name, whether a client's or a server's.
-pub(super) const NOT_ALLOWED: &str = "client certificate authentication failed";
+const NOT_ALLOWED: &str = "client certificate authentication failed";
 
 /// Requirements on a certificate beyond a valid chain.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -27,70 +28,13 @@ pub struct PeerCheck {
     pub san: bool,
 }
 
-/// The names in a certificate.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub struct Names {
-    /// The subject's common name.
-    pub common: String,
-    /// DNS names.
-    pub dns: Vec<String>,
-    /// Addresses.
-    pub ips: Vec<IpAddr>,
-}
-
-impl Names {
-    /// Reads them; a certificate that can't be parsed has none.
-    #[must_use]
-    pub fn of(der: &CertificateDer<'_>) -> Self {
-        let Ok((_, certificate)) = X509Certificate::from_der(der) else {
-            return Self::default();
-        };
-        let mut names = Self {
-            common: certificate
-                .subject()
-                .iter_common_name()
-                .next()
-                .and_then(|name| name.as_str().ok())
-                .unwrap_or_default()
-                .to_owned(),
-            ..Self::default()
-        };
-        if let Ok(Some(san)) = certificate.subject_alternative_name() {
-            for name in &san.value.general_names {
-                match name {
-                    GeneralName::DNSName(dns) => names.dns.push((*dns).to_owned()),
-                    GeneralName::IPAddress(bytes) => {
-                        let v4 = <[u8; 4]>::try_from(*bytes).map(IpAddr::from);
-                        let v6 = <[u8; 16]>::try_from(*bytes).map(IpAddr::from);
-                        names.ips.extend(v4.or(v6));
-                    }
-                    _ => {}
-                }
-            }
-        }
-        names
-    }
-
-    /// Whether the certificate is for this host name or address.
-    fn covers(&self, host: &str) -> bool {
-        match host.trim_matches(['[', ']']).parse::<IpAddr>() {
-            Ok(ip) => self.ips.contains(&ip),
-            Err(_) => self.dns.iter().any(|name| covers_dns(name, host)),
-        }
-    }
-}
-
-/// Matches a certificate name against a host. A leading `*` matches one label.
-fn covers_dns(name: &str, host: &str) -> bool {
-    let (name, host) = (
-        name.to_ascii_lowercase(),
-        host.trim_end_matches('.').to_ascii_lowercase(),
-    );
-    match name.strip_prefix("*.") {
-        Some(suffix) => host
-            .split_once('.')
-            .is_some_and(|(label, rest)| !label.is_empty() && rest == suffix),
-        None => name == host,
+/// etcd applies the allowed names to both ends of a peer connection (`baseConfig` in
+/// `client/pkg/transport/listener.go`, 3.5.16).
+impl LeafCheck for PeerCheck {
+    fn check_leaf(&self, leaf: &CertificateDer<'_>) -> Result<(), String> {
+        self.allows(leaf)
+            .then_some(())
+            .ok_or_else(|| NOT_ALLOWED.into())
     }
 }
 
@@ -128,9 +72,7 @@ impl PeerCheck {
         let Some(leaf) = chain.first() else {
             return Ok(());
         };
-        if !self.allows(leaf) {
-            return Err(NOT_ALLOWED.into());
-        }
+        self.check_leaf(leaf)?;
         if self.san {
             check_san(&Names::of(leaf), remote.ip()).await?;
         }
@@ -255,11 +197,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn wildcards_stand_for_one_label() {
-        assert!(covers_dns("*.example.com", "a.example.com"));
-        assert!(!covers_dns("*.example.com", "a.b.example.com"));
-        assert!(!covers_dns("*.example.com", "example.com"));
-        assert!(covers_dns("Node01", "node01"));
+    fn a_wildcard_matches_several_labels_in_a_reverse_lookup() {
         assert!(covers_suffix("*.example.com", "a.b.example.com"));
     }
 

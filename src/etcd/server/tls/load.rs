@@ -7,25 +7,15 @@ use std::{
     sync::Arc,
 };
 
+use net::tls::{KeyPair, KeyPairError, Roots, SYSTEM_BUNDLES};
 use parking_lot::Mutex;
 use rustls::{
-    RootCertStore, SignatureScheme,
+    SignatureScheme,
     client::ResolvesClientCert,
-    crypto::CryptoProvider,
     server::{ClientHello, ResolvesServerCert},
-    sign::CertifiedKey,
 };
-use rustls_pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
 
 use super::TlsError;
-
-/// Where Go looks for the system's CAs on Linux (`crypto/x509/root_linux.go`).
-const SYSTEM_ROOTS: [&str; 4] = [
-    "/etc/ssl/certs/ca-certificates.crt",
-    "/etc/pki/tls/certs/ca-bundle.crt",
-    "/etc/ssl/ca-bundle.pem",
-    "/etc/ssl/cert.pem",
-];
 
 fn read(path: &Path) -> Result<Vec<u8>, TlsError> {
     fs::read(path).map_err(|error| TlsError::File {
@@ -42,15 +32,10 @@ fn content(path: &Path, reason: impl Into<String>) -> TlsError {
 }
 
 /// The CAs in a PEM file.
-pub(super) fn roots(path: &Path) -> Result<RootCertStore, TlsError> {
-    let bytes = read(path)?;
-    let mut store = RootCertStore::empty();
-    for certificate in CertificateDer::pem_slice_iter(&bytes) {
-        let certificate = certificate
-            .map_err(|error| content(path, format!("x509: malformed certificate: {error}")))?;
-        store
-            .add(certificate)
-            .map_err(|error| content(path, format!("x509: malformed certificate: {error}")))?;
+pub(super) fn roots(path: &Path) -> Result<Roots, TlsError> {
+    let store = Roots::from_pem(&read(path)?);
+    if store.has_malformed() {
+        return Err(content(path, "x509: malformed certificate"));
     }
     if store.is_empty() {
         return Err(content(
@@ -62,16 +47,9 @@ pub(super) fn roots(path: &Path) -> Result<RootCertStore, TlsError> {
 }
 
 /// The CAs of the system; those that rustls can't use are left out.
-pub(super) fn system_roots() -> Result<RootCertStore, TlsError> {
-    for path in SYSTEM_ROOTS {
-        let Ok(bytes) = fs::read(path) else { continue };
-        let mut store = RootCertStore::empty();
-        store.add_parsable_certificates(CertificateDer::pem_slice_iter(&bytes).flatten());
-        if !store.is_empty() {
-            return Ok(store);
-        }
-    }
-    Err(TlsError::NoRoots(SYSTEM_ROOTS.join(", ")))
+pub(super) fn system_roots() -> Result<Roots, TlsError> {
+    let roots = Some(Roots::system()).filter(|roots| !roots.is_empty());
+    roots.ok_or_else(|| TlsError::NoRoots(SYSTEM_BUNDLES.join(", ")))
 }
 
 /// File metadata used to detect changes.
@@ -82,37 +60,31 @@ type Stamp = [(u64, i64, i64, u64); 2];
 pub(super) struct Pair {
     cert: PathBuf,
     key: PathBuf,
-    provider: Arc<CryptoProvider>,
-    cached: Mutex<(Option<Stamp>, Arc<CertifiedKey>)>,
+    cached: Mutex<(Option<Stamp>, KeyPair)>,
 }
 
 impl Pair {
     /// Reads both files; fails if they do not match.
-    pub(super) fn open(
-        cert: &Path,
-        key: &Path,
-        provider: Arc<CryptoProvider>,
-    ) -> Result<Self, TlsError> {
+    pub(super) fn open(cert: &Path, key: &Path) -> Result<Self, TlsError> {
         let stamp = stamp(cert, key);
-        let loaded = load(cert, key, &provider)?;
+        let loaded = load(cert, key)?;
         Ok(Self {
             cert: cert.to_owned(),
             key: key.to_owned(),
-            provider,
-            cached: Mutex::new((stamp, Arc::new(loaded))),
+            cached: Mutex::new((stamp, loaded)),
         })
     }
 
     /// The current pair; `None`, with a warning, while the files are invalid.
-    fn current(&self) -> Option<Arc<CertifiedKey>> {
+    fn current(&self) -> Option<KeyPair> {
         let now = stamp(&self.cert, &self.key);
         let mut cached = self.cached.lock();
         if now.is_some() && now == cached.0 {
             return Some(Arc::clone(&cached.1));
         }
-        match load(&self.cert, &self.key, &self.provider) {
+        match load(&self.cert, &self.key) {
             Ok(loaded) => {
-                *cached = (now, Arc::new(loaded));
+                *cached = (now, loaded);
                 Some(Arc::clone(&cached.1))
             }
             Err(error) => {
@@ -141,35 +113,21 @@ fn stamp(cert: &Path, key: &Path) -> Option<Stamp> {
     Some([of(cert)?, of(key)?])
 }
 
-fn load(cert: &Path, key: &Path, provider: &CryptoProvider) -> Result<CertifiedKey, TlsError> {
-    let (cert_bytes, key_bytes) = (read(cert)?, read(key)?);
-    let chain = CertificateDer::pem_slice_iter(&cert_bytes)
-        .collect::<Result<Vec<_>, _>>()
-        .map_err(|error| content(cert, format!("x509: malformed certificate: {error}")))?;
-    if chain.is_empty() {
-        return Err(content(
-            cert,
-            "tls: failed to find any PEM data in certificate input",
-        ));
-    }
-    let private = PrivateKeyDer::from_pem_slice(&key_bytes)
-        .map_err(|_| content(key, "tls: failed to find any PEM data in key input"))?;
-    CertifiedKey::from_der(chain, private, provider).map_err(|error| match error {
-        rustls::Error::InconsistentKeys(_) => {
-            content(key, "tls: private key does not match public key")
-        }
-        other => content(key, format!("tls: failed to parse private key: {other}")),
+fn load(cert: &Path, key: &Path) -> Result<KeyPair, TlsError> {
+    net::tls::key_pair(&read(cert)?, &read(key)?).map_err(|error| match error {
+        KeyPairError::Certificate(reason) => content(cert, reason),
+        other => content(key, other.to_string()),
     })
 }
 
 impl ResolvesServerCert for Pair {
-    fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
+    fn resolve(&self, _: ClientHello<'_>) -> Option<KeyPair> {
         self.current()
     }
 }
 
 impl ResolvesClientCert for Pair {
-    fn resolve(&self, _: &[&[u8]], _: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
+    fn resolve(&self, _: &[&[u8]], _: &[SignatureScheme]) -> Option<KeyPair> {
         self.current()
     }
 

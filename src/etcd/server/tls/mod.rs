@@ -3,24 +3,17 @@
 //! a restart; the CA is read once.
 
 mod check;
-mod dialed;
 mod generated;
 mod load;
 mod suites;
 
 use std::{fmt, path::PathBuf, sync::Arc};
 
-use go::GoClient;
-use rustls::{
-    ClientConfig, RootCertStore, ServerConfig, SupportedProtocolVersion,
-    client::{WebPkiServerVerifier, danger::ServerCertVerifier},
-    crypto::CryptoProvider,
-    server::{VerifierBuilderError, WebPkiClientVerifier},
-    version::{TLS12, TLS13},
-};
+use net::tls::{ClientAuth, ClientConfig, Policy, Roots, ServerConfig, Trust};
+use rustls::SupportedProtocolVersion;
+use rustls::version::{TLS12, TLS13};
 
 pub use check::PeerCheck;
-use dialed::{AllowedPeer, AnyPeer};
 pub use generated::self_signed;
 
 /// A TLS version that flags can name.
@@ -90,9 +83,6 @@ pub enum TlsError {
     /// rustls refuses the combination.
     #[error("{0}")]
     Rustls(#[from] rustls::Error),
-    /// A verifier can't be built from the CA file.
-    #[error("{0}")]
-    Verifier(String),
     /// `--self-signed-cert-validity=0`.
     #[error("selfSignedCertValidity is invalid,it should be greater than 0")]
     NoValidity,
@@ -174,61 +164,36 @@ impl TlsInfo {
     ///
     /// # Errors
     /// See [`TlsError`].
-    pub fn server_config(&self) -> Result<Arc<ServerConfig>, TlsError> {
-        let provider = self.provider()?;
-        let certificate = self.own_pair()?;
-        let builder = ServerConfig::builder_with_provider(Arc::clone(&provider))
-            .with_protocol_versions(&self.versions())?;
-        let builder = if self.trusted_ca_file.is_some() || self.client_cert_auth {
-            let verifier =
-                WebPkiClientVerifier::builder_with_provider(Arc::new(self.roots()?), provider)
-                    .build()
-                    .map_err(|error| self.no_verifier(&error))?;
-            builder.with_client_cert_verifier(verifier)
+    pub fn server_config(&self) -> Result<ServerConfig, TlsError> {
+        let (policy, identity) = (self.policy()?, self.own_pair()?);
+        let clients = if self.trusted_ca_file.is_some() || self.client_cert_auth {
+            ClientAuth::Require(self.roots()?)
         } else {
-            builder.with_no_client_auth()
+            ClientAuth::None
         };
-        let mut config = builder.with_cert_resolver(Arc::new(certificate));
-        config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
-        Ok(Arc::new(config))
+        Ok(policy.server(Arc::new(identity), clients)?)
     }
 
     /// The TLS configuration for dialling peers.
     ///
     /// # Errors
     /// See [`TlsError`].
-    pub fn client_config(&self) -> Result<Arc<ClientConfig>, TlsError> {
-        let provider = self.provider()?;
-        let builder = ClientConfig::builder_with_provider(Arc::clone(&provider))
-            .with_protocol_versions(&self.versions())?;
+    pub fn client_config(&self) -> Result<ClientConfig, TlsError> {
+        let policy = self.policy()?;
         if self.is_empty() {
-            let builder = builder.with_root_certificates(self.roots()?);
-            return Ok(Arc::new(builder.with_no_client_auth()));
+            return Ok(policy.client(Trust::Roots(self.roots()?), None)?);
         }
-        let verifier: Arc<dyn ServerCertVerifier> = if self.self_signed {
-            Arc::new(AnyPeer(provider))
+        let trust = if self.self_signed {
+            Trust::Any
         } else {
-            let roots = Arc::new(self.roots()?);
-            let chain = WebPkiServerVerifier::builder_with_provider(roots, provider)
-                .build()
-                .map_err(|error| self.no_verifier(&error))?;
-            let check = self.peer_check(false);
-            Arc::new(AllowedPeer {
-                chain: GoClient(chain),
-                check,
-            })
+            Trust::Checked(self.roots()?, Box::new(self.peer_check(false)))
         };
-        let builder = builder
-            .dangerous()
-            .with_custom_certificate_verifier(verifier);
         let own = self.own_pair()?;
-        let shown_to_peers = match (&self.client_cert_file, &self.client_key_file) {
-            (Some(cert), Some(key)) => load::Pair::open(cert, key, self.provider()?)?,
+        let identity = match (&self.client_cert_file, &self.client_key_file) {
+            (Some(cert), Some(key)) => load::Pair::open(cert, key)?,
             _ => own,
         };
-        Ok(Arc::new(
-            builder.with_client_cert_resolver(Arc::new(shown_to_peers)),
-        ))
+        Ok(policy.client(trust, Some(Arc::new(identity)))?)
     }
 
     /// The extra checks for client certificates. `san` enables the check of the client's address,
@@ -241,10 +206,6 @@ impl TlsInfo {
             crl_file: self.crl_file.clone(),
             san: san && !self.skip_client_san_verify,
         }
-    }
-
-    fn no_verifier(&self, error: &VerifierBuilderError) -> TlsError {
-        TlsError::Verifier(format!("{}: {error}", shown(&self.trusted_ca_file)))
     }
 
     fn own_pair(&self) -> Result<load::Pair, TlsError> {
@@ -266,10 +227,10 @@ impl TlsInfo {
                 hostnames: self.allowed_hostnames.clone(),
             });
         }
-        load::Pair::open(cert, key, self.provider()?)
+        load::Pair::open(cert, key)
     }
 
-    fn roots(&self) -> Result<RootCertStore, TlsError> {
+    fn roots(&self) -> Result<Roots, TlsError> {
         match &self.trusted_ca_file {
             Some(path) => load::roots(path),
             None => load::system_roots(),
@@ -289,20 +250,14 @@ impl TlsInfo {
         versions
     }
 
-    fn provider(&self) -> Result<Arc<CryptoProvider>, TlsError> {
-        let mut provider = net::provider();
-        if !self.cipher_suites.is_empty() {
-            let wanted = self
-                .cipher_suites
-                .iter()
+    fn policy(&self) -> Result<Policy, TlsError> {
+        let names = self.cipher_suites.iter();
+        Ok(Policy {
+            versions: self.versions(),
+            cipher_suites: names
                 .map(|name| suites::cipher_suite(name))
-                .collect::<Result<Vec<_>, _>>()?;
-            // As in Go, the list is about TLS 1.2; the suites of 1.3 are always on.
-            provider
-                .cipher_suites
-                .retain(|suite| suite.tls13().is_some() || wanted.contains(&suite.suite()));
-        }
-        Ok(Arc::new(provider))
+                .collect::<Result<_, _>>()?,
+        })
     }
 }
 

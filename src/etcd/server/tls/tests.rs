@@ -103,26 +103,26 @@ fn it_prints_as_the_reference_does() {
     );
 }
 
-async fn handshake(server: &TlsInfo, client: Arc<ClientConfig>) -> Result<Vec<String>, String> {
-    let acceptor = tokio_rustls::TlsAcceptor::from(server.server_config().expect("good files"));
-    let connector = tokio_rustls::TlsConnector::from(client);
+async fn handshake(server: &TlsInfo, client: ClientConfig) -> Result<Vec<String>, String> {
     let (near, far) = tokio::io::duplex(64 * 1024);
-    let name = rustls_pki_types::ServerName::try_from("localhost").expect("a host name");
     let asking = tokio::spawn(async move {
-        let mut stream = connector.connect(name, near).await?;
+        let mut stream = net::tls::connect(&client, "localhost", None, Box::new(near))
+            .await
+            .map_err(std::io::Error::other)?;
         // The server's refusal of a certificate comes after the client's own handshake.
         tokio::io::AsyncReadExt::read(&mut stream, &mut [0]).await
     });
-    let answer = match acceptor.accept(far).await {
-        Ok(stream) => {
-            let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
-            Ok(chain
-                .iter()
-                .map(|der| check::Names::of(der).common)
-                .collect())
-        }
-        Err(error) => Err(go::stream(&error)),
-    };
+    let answer =
+        match net::tls::accept(server.server_config().expect("good files"), Box::new(far)).await {
+            Ok(accepted) => {
+                let chain = accepted.certificates;
+                Ok(chain
+                    .iter()
+                    .map(|der| net::tls::Names::of(der).common)
+                    .collect())
+            }
+            Err(error) => Err(error.to_string()),
+        };
     asking.abort();
     answer
 }

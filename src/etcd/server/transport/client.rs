@@ -11,10 +11,7 @@ use wire::etcdserverpb::{
     LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseTimeToLiveRequest, LeaseTimeToLiveResponse,
 };
 
-use super::{
-    Answer,
-    connect::{HttpClient, root_cause},
-};
+use super::{Answer, connect::HttpClient};
 use crate::server::{EtcdError, PeerClient, PeerMembers, PeerVersions};
 
 /// Maximum response size in bytes. A lease may have many keys.
@@ -80,11 +77,7 @@ impl Requests {
             .body(body)
             .map_err(|error| failed(error.to_string()))?;
         let asked = async {
-            let answer = self
-                .client
-                .request(request)
-                .await
-                .map_err(|error| root_cause(&error))?;
+            let answer = self.client.request(request).await?;
             let (parts, body) = answer.into_parts();
             let body = Limited::new(body, ANSWER_LIMIT)
                 .collect()

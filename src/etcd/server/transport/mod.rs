@@ -23,7 +23,7 @@ use std::{
 use axum::body::Body;
 use http::{HeaderValue, Method, Request};
 use http_body_util::{BodyExt, Limited};
-use hyper::body::Incoming;
+use net::http::Incoming;
 use parking_lot::RwLock;
 use tokio::{runtime::Handle, sync::watch};
 use tokio_util::sync::CancellationToken;
@@ -54,7 +54,7 @@ const SMALL_BODY: usize = 64 * 1024;
 #[derive(Clone, Debug)]
 pub struct Settings {
     /// For peers with `https`; `None` if no peer has it.
-    pub tls: Option<Arc<rustls::ClientConfig>>,
+    pub tls: Option<net::tls::ClientConfig>,
     /// This member's peer URLs, sent with every request.
     pub peer_urls: Vec<String>,
     /// The connect timeout (in etcd, one second plus the election timeout).
@@ -81,7 +81,7 @@ impl PeerNetwork {
     #[must_use]
     pub fn new(settings: Settings) -> Self {
         Self {
-            client: connect::client(settings.tls.clone(), settings.dial_timeout),
+            client: HttpClient::new(settings.tls.clone(), settings.dial_timeout),
             runtime: Handle::current(),
             started: Arc::default(),
             removed: Arc::new(watch::Sender::new(false)),

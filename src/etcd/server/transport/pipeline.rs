@@ -6,7 +6,7 @@ use std::{io, sync::Arc, time::Duration};
 use axum::body::Body;
 use bytes::{BufMut, Bytes, BytesMut};
 use http::{Method, Response, StatusCode};
-use hyper::body::Incoming;
+use net::http::Incoming;
 use prost::Message as _;
 use tokio::{
     sync::{Semaphore, mpsc},
@@ -18,7 +18,6 @@ use wire::raftpb::{Message, MessageType};
 
 use super::{
     Shared,
-    connect::root_cause,
     status::{PeerStatus, UrlPicker},
 };
 use crate::{metrics, server::SnapshotSource};
@@ -147,12 +146,7 @@ impl Target {
             http::header::CONTENT_TYPE,
             http::HeaderValue::from_static(content_type),
         );
-        let answer = self
-            .shared
-            .client
-            .request(request)
-            .await
-            .map_err(|error| root_cause(&error))?;
+        let answer = self.shared.client.request(request).await?;
         self.judge(url, path, answer).await
     }
 

@@ -7,7 +7,7 @@ use http::Method;
 use tokio::time;
 use tokio_util::sync::CancellationToken;
 
-use super::{connect::root_cause, pipeline::Target};
+use super::pipeline::Target;
 use crate::metrics;
 
 /// Interval between probes.
@@ -73,8 +73,7 @@ async fn ask(target: &Target) -> Result<(), String> {
         target.shared.client.request(request),
     )
     .await
-    .map_err(|_| "i/o timeout".to_owned())?
-    .map_err(|error| root_cause(&error))?;
+    .map_err(|_| "i/o timeout".to_owned())??;
     if !answer.status().is_success() {
         return Err(format!("unexpected http status {}", answer.status()));
     }

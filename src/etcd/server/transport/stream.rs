@@ -17,7 +17,7 @@ use bytes::{Bytes, BytesMut};
 use futures_util::stream;
 use http::{Method, StatusCode};
 use http_body_util::BodyExt;
-use hyper::body::Incoming;
+use net::http::Incoming;
 use tokio::{io::BufReader, sync::mpsc, time};
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::{io::StreamReader, sync::CancellationToken};
@@ -26,7 +26,6 @@ use wire::raftpb::{Message, MessageType};
 use super::{
     Shared,
     codec::{Decoder, Encoder, Kind, is_link_heartbeat, link_heartbeat},
-    connect::root_cause,
     status::{PeerStatus, UrlPicker},
 };
 use crate::metrics::{self, Cell};
@@ -359,8 +358,7 @@ impl PeerReader {
             self.shared.client.request(request),
         )
         .await
-        .map_err(|_| "i/o timeout".to_owned())?
-        .map_err(|error| root_cause(&error))?;
+        .map_err(|_| "i/o timeout".to_owned())??;
         match answer.status() {
             StatusCode::OK => Ok(answer.into_body()),
             StatusCode::GONE => {
@@ -410,7 +408,9 @@ impl PeerReader {
                         None,
                     )),
                     Ok(None) => None,
-                    Ok(Some(Err(error))) => Some((Err(io::Error::other(root_cause(&error))), None)),
+                    Ok(Some(Err(error))) => {
+                        Some((Err(io::Error::other(net::Error::from(error))), None))
+                    }
                     Ok(Some(Ok(frame))) => match frame.into_data() {
                         Ok(data) => Some((Ok(data), Some(body))),
                         Err(_) => continue,

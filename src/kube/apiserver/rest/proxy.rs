@@ -2,12 +2,11 @@
 //! are copied byte for byte.
 
 use bytes::Bytes;
-use http::{Request, Response, StatusCode, Uri};
-use http_body_util::{BodyExt, Full};
-use hyper::body::Incoming;
-use hyper_util::rt::TokioIo;
+use http::{Request, Response, StatusCode};
 use kube_api::object::{self, list, text};
 use kube_api::resources::{self, Resource};
+use net::Dialer;
+use net::http::{Incoming, Pool};
 use serde_json::Value;
 use tokio::io::copy_bidirectional;
 use tokio_stream::StreamExt;
@@ -152,12 +151,6 @@ fn kubelet_query(query: &str, subresource: &str) -> String {
     format!("?{}", renamed.join("&"))
 }
 
-fn dial_error(host: &str, port: u16, error: impl std::fmt::Display, uri: &str) -> Failure {
-    let text = error.to_string();
-    let _ = (host, port);
-    Failure::new(500, "InternalError", format!("Get \"{uri}\": {text}"))
-}
-
 async fn pass_on(
     context: &Context,
     mut request: Request<Incoming>,
@@ -165,24 +158,9 @@ async fn pass_on(
     port: u16,
     uri: &str,
 ) -> Answer {
-    let stream = crate::tls::connect(host, port, Some(context.app.kubelet_tls.current()))
-        .await
-        .map_err(|e| dial_error(host, port, e, uri))?;
-    let (mut sender, connection) = hyper::client::conn::http1::Builder::new()
-        .handshake::<_, Full<Bytes>>(TokioIo::new(stream))
-        .await
-        .map_err(|e| dial_error(host, port, e, uri))?;
-    tokio::spawn(async move {
-        let _ = connection.with_upgrades().await;
-    });
-    let target: Uri = uri.parse().map_err(Failure::internal)?;
-    let path = target
-        .path_and_query()
-        .map_or("/", |p| p.as_str())
-        .to_string();
-    let mut onward = Request::builder()
-        .method(request.method().clone())
-        .uri(path);
+    let tls = Some(context.app.kubelet_tls.current());
+    let kubelet = Pool::new(Dialer::tcp(&format!("{host}:{port}"), tls));
+    let mut onward = Request::builder().method(request.method().clone()).uri(uri);
     let upgrade = request.headers().contains_key(http::header::UPGRADE);
     for (name, value) in request.headers() {
         let own = matches!(
@@ -194,21 +172,17 @@ async fn pass_on(
             onward = onward.header(name, value);
         }
     }
-    let onward = onward
-        .header("host", format!("{host}:{port}"))
-        .body(Full::new(Bytes::new()))
-        .map_err(Failure::internal)?;
-    let mut answer = sender
-        .send_request(onward)
+    let onward = onward.body(Body::empty()).map_err(Failure::internal)?;
+    let mut answer = kubelet
+        .send(onward)
         .await
-        .map_err(|e| dial_error(host, port, e, uri))?;
+        .map_err(|e| Failure::new(500, "InternalError", format!("Get \"{uri}\": {e}")))?;
     if answer.status() == StatusCode::SWITCHING_PROTOCOLS {
-        let theirs = hyper::upgrade::on(&mut answer);
-        let ours = hyper::upgrade::on(&mut request);
+        let theirs = net::http::upgrade(answer.extensions_mut());
+        let ours = net::http::upgrade(request.extensions_mut());
         tokio::spawn(async move {
-            if let (Ok(theirs), Ok(ours)) = tokio::join!(theirs, ours) {
-                let (mut a, mut b) = (TokioIo::new(ours), TokioIo::new(theirs));
-                let _ = copy_bidirectional(&mut a, &mut b).await;
+            if let (Ok(mut theirs), Ok(mut ours)) = tokio::join!(theirs, ours) {
+                let _ = copy_bidirectional(&mut ours, &mut theirs).await;
             }
         });
         let mut response: Response<Body> = Response::new(super::body(Bytes::new()));
@@ -218,12 +192,9 @@ async fn pass_on(
     }
     let status = answer.status();
     if status.is_client_error() || status.is_server_error() {
-        let text = answer
-            .into_body()
-            .collect()
+        let text = net::http::read(answer.into_body(), usize::MAX)
             .await
-            .map_err(Failure::internal)?
-            .to_bytes();
+            .map_err(Failure::internal)?;
         let text = String::from_utf8_lossy(&text).trim_end().to_string();
         return Err(match serde_json::from_str::<Value>(&text) {
             Ok(status) if status.get("kind").is_some() => Failure::new(
@@ -236,11 +207,10 @@ async fn pass_on(
     }
     let (parts, incoming) = answer.into_parts();
     // A log that breaks off ends; the client sees the end of the stream.
-    let frames = http_body_util::BodyStream::new(incoming)
-        .take_while(Result::is_ok)
-        .filter_map(Result::ok)
-        .map(Ok);
-    let mut response = Response::new(http_body_util::StreamBody::new(frames).boxed_unsync());
+    let chunks = Body::new(incoming)
+        .into_data_stream()
+        .take_while(Result::is_ok);
+    let mut response = Response::new(Body::from_stream(chunks));
     *response.status_mut() = parts.status;
     if let Some(kind) = parts.headers.get("content-type") {
         response.headers_mut().insert("content-type", kind.clone());

@@ -5,8 +5,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use component::now;
-use http_body_util::{BodyExt, StreamBody};
-use hyper::body::Frame;
 use kube_api::resources::Resource;
 use serde_json::{Value, json};
 use tokio::sync::broadcast::error::RecvError;
@@ -108,8 +106,8 @@ pub async fn watch(context: &Context, resource: &Arc<Resource>) -> Answer {
             () = kinds.removed(&resource) => {}
         }
     });
-    let stream = ReceiverStream::new(receiver).map(|bytes| Ok(Frame::data(bytes)));
-    let mut response = http::Response::new(StreamBody::new(stream).boxed_unsync());
+    let stream = ReceiverStream::new(receiver).map(Ok::<_, std::convert::Infallible>);
+    let mut response = http::Response::new(super::Body::from_stream(stream));
     let headers = response.headers_mut();
     headers.insert(
         "content-type",

@@ -1,14 +1,12 @@
 //! What the API serves.
 
-use std::{net::Ipv4Addr, sync::Arc};
+use std::net::Ipv4Addr;
 
 use bytes::Bytes;
-use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
-use hyper::{Method, Request, StatusCode, header};
-use hyper_util::rt::TokioIo;
-use rustls::ClientConfig;
+use http::{Method, StatusCode};
+use kube_client::{Client, Config, Error};
+use net::{Dialer, ErrorKind, tls::ClientConfig};
 use serde_json::Value;
-use tokio::io::{AsyncRead, AsyncWrite};
 
 use super::{TIMEOUT, tls};
 use crate::assignment::Certificates;
@@ -30,7 +28,7 @@ const REFUSAL_CHARS: usize = 500;
 /// A client of one of the lab's API servers.
 #[derive(Clone)]
 pub struct Api {
-    config: Arc<ClientConfig>,
+    config: ClientConfig,
     address: Ipv4Addr,
 }
 
@@ -39,7 +37,7 @@ impl Api {
     /// The grader's certificates are missing.
     pub fn new(certificates: &Certificates, address: Ipv4Addr) -> Result<Self, String> {
         Ok(Self {
-            config: tls::config(certificates, "api", b"http/1.1")?,
+            config: tls::config(certificates, "api")?,
             address,
         })
     }
@@ -65,7 +63,7 @@ impl Api {
     /// The client of the API server at another address.
     pub fn at(&self, address: Ipv4Addr) -> Self {
         Self {
-            config: Arc::clone(&self.config),
+            config: self.config.clone(),
             address,
         }
     }
@@ -99,7 +97,8 @@ impl Api {
         path: &str,
         body: Bytes,
     ) -> Result<(StatusCode, Bytes), String> {
-        match tokio::time::timeout(TIMEOUT, self.ask_now(method, path, body)).await {
+        let dialer = tls::dialer(&self.config, self.address, 6443);
+        match tokio::time::timeout(TIMEOUT, exchange(&dialer, method, path, body)).await {
             Ok(answer) => answer,
             Err(_) => Err(format!(
                 "the API server gave no answer within {} s",
@@ -107,59 +106,33 @@ impl Api {
             )),
         }
     }
-
-    async fn ask_now(
-        &self,
-        method: Method,
-        path: &str,
-        body: Bytes,
-    ) -> Result<(StatusCode, Bytes), String> {
-        let stream = tls::connect(Arc::clone(&self.config), self.address, 6443)
-            .await
-            .map_err(|error| format!("the API server can't be reached: {error}"))?;
-        let request = Request::builder()
-            .method(method)
-            .uri(path)
-            .header(header::HOST, self.address.to_string())
-            .header(header::ACCEPT, "application/json")
-            .header(header::CONTENT_TYPE, "application/json")
-            .body(Full::new(body))
-            .map_err(|error| error.to_string())?;
-        exchange(stream, request).await
-    }
 }
 
-/// Sends the only request of a connection.
+/// Sends a request on a new connection, because the server may have been replaced.
 async fn exchange(
-    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
-    request: Request<Full<Bytes>>,
+    dialer: &Dialer,
+    method: Method,
+    path: &str,
+    body: Bytes,
 ) -> Result<(StatusCode, Bytes), String> {
-    let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream))
-        .await
-        .map_err(|error| error.to_string())?;
-    let answer = async {
-        let response = sender
-            .send_request(request)
-            .await
-            .map_err(|e| e.to_string())?;
-        let status = response.status();
-        let body = Limited::new(response.into_body(), BODY_BYTES)
-            .collect()
-            .await
-            .map_err(|error| match error.downcast_ref::<LengthLimitError>() {
-                Some(_) => format!("the API server sent more than {} MiB", BODY_BYTES >> 20),
-                None => error.to_string(),
-            })?;
-        Ok::<_, String>((status, body.to_bytes()))
-    };
-    let driver = async {
-        // It ends with the exchange; what went wrong is told there.
-        let _ = connection.await;
-        std::future::pending::<()>().await;
-    };
-    tokio::select! {
-        answer = answer => answer,
-        () = driver => Err("the API server closed the connection".into()),
+    let client = Client::new(Config::new(dialer.clone(), "kubedrill"));
+    let headers = [("content-type", "application/json")];
+    let response = client.send(method, path, &headers, body).await;
+    let response = response.map_err(|error| match error {
+        Error::NoResponse { cause, .. } => format!(
+            "the API server can't be reached: {}",
+            tls::explain(dialer, &cause)
+        ),
+        other => other.to_string(),
+    })?;
+    let status = response.status();
+    match net::http::read(response.into_body(), BODY_BYTES).await {
+        Ok(body) => Ok((status, body)),
+        Err(error) if error.kind == ErrorKind::TooLarge => Err(format!(
+            "the API server sent more than {} MiB",
+            BODY_BYTES >> 20
+        )),
+        Err(error) => Err(error.to_string()),
     }
 }
 
@@ -190,8 +163,16 @@ mod tests {
 
     #[tokio::test]
     async fn a_server_that_sends_without_end_is_left() {
-        let (ours, mut theirs) = tokio::io::duplex(1 << 16);
+        // Unlike TCP, a Unix socket has small buffers, so what is sent is what is read.
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("socket").display().to_string();
+        let listener = tokio::net::UnixListener::bind(&path).unwrap();
+        let dialer = Dialer {
+            address: net::Address::Unix(path),
+            ..Dialer::tcp("", None)
+        };
         let server = tokio::spawn(async move {
+            let (mut theirs, _) = listener.accept().await.unwrap();
             let _ = theirs.read(&mut [0; 4096]).await;
             let mut sent = 0;
             let mut piece = b"HTTP/1.1 200 OK\r\n\r\n".to_vec();
@@ -201,8 +182,9 @@ mod tests {
             }
             sent
         });
-        let request = Request::new(Full::default());
-        let said = exchange(ours, request).await.map(|(status, _)| status);
+        let said = exchange(&dialer, Method::GET, "/", Bytes::new())
+            .await
+            .map(|(status, _)| status);
         assert_eq!(said, Err("the API server sent more than 16 MiB".to_owned()));
         let sent = server.await.expect("no panic");
         assert!(sent < BODY_BYTES + (1 << 20), "{sent} bytes were taken");

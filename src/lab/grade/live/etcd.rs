@@ -1,10 +1,9 @@
 //! What a running etcd says of itself.
 
-use std::{net::Ipv4Addr, sync::Arc};
+use std::net::Ipv4Addr;
 
-use hyper_util::rt::TokioIo;
-use rustls::ClientConfig;
-use tonic::transport::{Channel, Endpoint, Uri};
+use net::http::{Connection, Keepalive};
+use net::tls::ClientConfig;
 use wire::{
     etcdserverpb::{
         Member, MemberListRequest, RangeRequest, RangeResponse, StatusRequest, StatusResponse,
@@ -42,9 +41,9 @@ const ANSWER_BYTES: usize = 256 << 20;
 
 /// A client of the lab's etcd.
 pub struct Etcd {
-    config: Arc<ClientConfig>,
+    config: ClientConfig,
     /// Trusts the same authority and shows no certificate.
-    anonymous: Arc<ClientConfig>,
+    anonymous: ClientConfig,
 }
 
 /// The end of the range of keys that begin with `prefix`.
@@ -64,31 +63,25 @@ impl Etcd {
     /// The grader's certificates are missing.
     pub fn new(certificates: &Certificates) -> Result<Self, String> {
         Ok(Self {
-            config: tls::config(certificates, "etcd", b"h2")?,
-            anonymous: tls::anonymous(certificates, "etcd", b"h2")?,
+            config: tls::config(certificates, "etcd")?,
+            anonymous: tls::anonymous(certificates, "etcd")?,
         })
     }
 
-    pub(super) async fn channel(&self, address: Ipv4Addr) -> Result<Channel, String> {
-        Self::connect(Arc::clone(&self.config), address).await
+    pub(super) async fn channel(&self, address: Ipv4Addr) -> Result<Connection, String> {
+        Self::connect(&self.config, address).await
     }
 
-    async fn connect(config: Arc<ClientConfig>, address: Ipv4Addr) -> Result<Channel, String> {
-        let connector = tower::service_fn(move |_: Uri| {
-            let config = Arc::clone(&config);
-            async move {
-                tls::connect(config, address, 2379)
-                    .await
-                    .map(TokioIo::new)
-                    .map_err(std::io::Error::other)
-            }
-        });
-        // The scheme says http because the connector itself brings the TLS.
-        Endpoint::from_static("http://etcd")
-            .timeout(TIMEOUT)
-            .connect_with_connector(connector)
-            .await
-            .map_err(|error| innermost(&error))
+    async fn connect(config: &ClientConfig, address: Ipv4Addr) -> Result<Connection, String> {
+        let dialer = tls::dialer(config, address, 2379);
+        let keepalive = Keepalive {
+            interval: 2 * TIMEOUT,
+            timeout: TIMEOUT,
+        };
+        match Connection::open(&dialer, keepalive).await {
+            Ok(connection) => Ok(connection.with_timeout(TIMEOUT)),
+            Err(error) => Err(tls::explain(&dialer, &error)),
+        }
     }
 
     /// Asks the member at `address` who it is. The member list is its own view, not a
@@ -133,7 +126,7 @@ impl Etcd {
         Ok(answer.into_inner())
     }
 
-    async fn range(channel: Channel, request: RangeRequest) -> Result<RangeResponse, String> {
+    async fn range(channel: Connection, request: RangeRequest) -> Result<RangeResponse, String> {
         let mut client = KvClient::new(channel).max_decoding_message_size(ANSWER_BYTES);
         let answer = client.range(request).await;
         let answer = answer.map_err(words)?;
@@ -186,7 +179,7 @@ impl Etcd {
             keys_only: true,
             ..RangeRequest::default()
         };
-        match Self::connect(Arc::clone(&self.anonymous), address).await {
+        match Self::connect(&self.anonymous, address).await {
             Ok(channel) => Self::range(channel, request).await.is_ok(),
             Err(_) => false,
         }

@@ -1,8 +1,8 @@
 //! Whether members hold the same data, and whether anything listens at all.
 
-use std::{io, net::Ipv4Addr};
+use std::net::Ipv4Addr;
 
-use tokio::net::TcpStream;
+use net::{Dialer, ErrorKind};
 use wire::etcdserverpb::{HashKvRequest, maintenance_client::MaintenanceClient};
 
 use super::{Etcd, TIMEOUT, etcd::words};
@@ -27,6 +27,7 @@ impl Etcd {
 /// Whether the machine at `address` turns connections to `port` away: a fact about the
 /// machine, unlike silence, which may have many reasons.
 pub async fn refuses(address: Ipv4Addr, port: u16) -> bool {
-    let connecting = tokio::time::timeout(TIMEOUT, TcpStream::connect((address, port)));
-    matches!(connecting.await, Ok(Err(error)) if error.kind() == io::ErrorKind::ConnectionRefused)
+    let mut dialer = Dialer::tcp(&format!("{address}:{port}"), None);
+    dialer.timeout = TIMEOUT;
+    matches!(dialer.dial().await, Err(error) if error.kind == ErrorKind::Refused)
 }

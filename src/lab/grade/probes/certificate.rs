@@ -3,7 +3,8 @@
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use lab_format::{Cluster, Table};
-use rustls_pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
+use net::tls::KeyPairError;
+use rustls_pki_types::{CertificateDer, pem::PemObject};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use x509_parser::prelude::{FromDer, GeneralName, X509Certificate, X509Error};
@@ -103,7 +104,7 @@ impl Probe for CertificateProbe {
             ));
         }
         if !self.private_key.is_empty() {
-            key_fits(scene, self, &der)?;
+            key_fits(scene, self, &text)?;
         }
         Ok(Outcome::passed(format!(
             "a certificate for {}, valid until {}",
@@ -196,11 +197,7 @@ fn names(certificate: &X509Certificate<'_>) -> Vec<String> {
 }
 
 /// A key belongs to a certificate if a TLS server could use both.
-fn key_fits(
-    scene: &Scene<'_>,
-    probe: &CertificateProbe,
-    certificate: &CertificateDer<'_>,
-) -> Result<()> {
+fn key_fits(scene: &Scene<'_>, probe: &CertificateProbe, certificate_pem: &str) -> Result<()> {
     let place = scene.node.place(&probe.private_key);
     let expected = format!("the private key of {}", probe.path);
     let text = scene
@@ -211,15 +208,10 @@ fn key_fits(
             Err(blind) => blind,
         })?;
     let failed = |found: String| Outcome::failed(&place, found, &expected);
-    let key = PrivateKeyDer::from_pem_slice(text.as_bytes())
-        .map_err(|error| failed(format!("no private key: {error}")))?;
-    let provider = rustls::crypto::ring::default_provider();
-    let chain = vec![certificate.clone().into_owned()];
-    match rustls::sign::CertifiedKey::from_der(chain, key, &provider) {
+    match net::tls::key_pair(certificate_pem.as_bytes(), text.as_bytes()) {
         Ok(_) => Ok(()),
-        Err(rustls::Error::InconsistentKeys(_)) => {
-            Err(failed("the key of another certificate".into()))
-        }
+        Err(KeyPairError::Mismatch) => Err(failed("the key of another certificate".into())),
+        Err(KeyPairError::NoKey(error)) => Err(failed(format!("no private key: {error}"))),
         Err(error) => Err(failed(format!("an unusable key: {error}"))),
     }
 }

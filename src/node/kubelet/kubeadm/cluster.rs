@@ -3,7 +3,7 @@
 
 use std::{path::Path, time::Duration};
 
-use kube_client::{Access, Client};
+use kube_client::Client;
 
 use super::{VERSION, line::Line};
 
@@ -18,11 +18,14 @@ const PATIENCE: Duration = Duration::from_secs(1);
 /// one's own (`--config`), the API is not asked and nothing is said.
 pub fn preamble(part: &str, line: &Line) -> String {
     let kubeconfig = line.kubeconfig.as_deref().unwrap_or(ADMIN);
-    let access = Access::from_kubeconfig(Path::new(kubeconfig));
-    let Some(access) = access.ok().filter(|_| !line.has_config) else {
+    let client = Client::from_kubeconfig(
+        Path::new(kubeconfig),
+        &format!("kubeadm/{VERSION} (linux/amd64)"),
+    );
+    let Some(client) = client.ok().filter(|_| !line.has_config) else {
         return String::new();
     };
-    let failed = if is_there(access) {
+    let failed = if is_there(client) {
         String::new()
     } else {
         format!(
@@ -39,14 +42,13 @@ pub fn preamble(part: &str, line: &Line) -> String {
 }
 
 /// Whether the API serves the configuration.
-fn is_there(access: Access) -> bool {
+fn is_there(client: Client) -> bool {
     let Ok(runtime) = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
     else {
         return false;
     };
-    let client = Client::new(access, &format!("kubeadm/{VERSION} (linux/amd64)"));
     let answer = async { tokio::time::timeout(PATIENCE, client.get_path(CONFIG_MAP)).await };
     runtime
         .block_on(answer)

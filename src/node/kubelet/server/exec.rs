@@ -5,8 +5,7 @@ use std::process::Stdio;
 
 use futures_util::{SinkExt, StreamExt};
 use http::{Request, Response, StatusCode, header};
-use hyper::{body::Incoming, upgrade::Upgraded};
-use hyper_util::rt::TokioIo;
+use net::http::Incoming;
 use sandbox::{
     Exec,
     container::{Container, Window},
@@ -91,10 +90,9 @@ pub fn answer(mut request: Request<Incoming>, target: &Target) -> Response<Body>
         id: target.container.id.clone(),
     };
     let refusal = refusal(target);
-    let upgrade = hyper::upgrade::on(&mut request);
+    let upgrade = net::http::upgrade(request.extensions_mut());
     tokio::spawn(async move {
-        if let Ok(upgraded) = upgrade.await {
-            let io = TokioIo::new(upgraded);
+        if let Ok(io) = upgrade.await {
             let socket = WebSocketStream::from_raw_socket(io, Role::Server, None).await;
             run(socket, wish, refusal).await;
         }
@@ -156,7 +154,7 @@ fn status(result: Result<i32, String>) -> Value {
     }
 }
 
-async fn run(socket: WebSocketStream<TokioIo<Upgraded>>, wish: Wish, refusal: Option<String>) {
+async fn run(socket: WebSocketStream<net::Stream>, wish: Wish, refusal: Option<String>) {
     let (mut sink, mut stream) = socket.split();
     let (pieces, mut outgoing) = mpsc::channel::<Vec<u8>>(16);
     let sending = async {

@@ -8,30 +8,20 @@ use std::{convert::Infallible, net::Ipv4Addr, path::Path, sync::Arc};
 use bytes::Bytes;
 use futures_util::StreamExt;
 use http::{Method, Request, Response, StatusCode, header};
-use http_body_util::{BodyExt, Full, StreamBody, combinators::BoxBody};
-use hyper::{
-    body::{Frame, Incoming},
-    service::service_fn,
-};
-use hyper_util::rt::TokioIo;
 use kube_api::object;
-use rustls::{RootCertStore, ServerConfig, crypto::ring, server::WebPkiClientVerifier};
-use rustls_pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
+use net::http::{Body, Handler, Incoming, Server};
+use net::tls::{self, ClientAuth, Roots, ServerConfig};
 use serde_json::Value;
 use tokio::{
     net::TcpListener,
     sync::{mpsc, oneshot},
 };
-use tokio_rustls::TlsAcceptor;
 
 use crate::{config::Config, kubelet::Question, state::ContainerState};
 
-/// What is sent back.
-pub type Body = BoxBody<Bytes, Infallible>;
-
 /// A whole answer.
 pub fn full(status: StatusCode, text: impl Into<Bytes>) -> Response<Body> {
-    let mut response = Response::new(Full::new(text.into()).boxed());
+    let mut response = Response::new(Body::from(text.into()));
     *response.status_mut() = status;
     response
 }
@@ -41,8 +31,8 @@ pub fn streamed(pieces: mpsc::Receiver<Bytes>) -> Response<Body> {
     let stream = futures_util::stream::unfold(pieces, |mut pieces| async move {
         pieces.recv().await.map(|piece| (piece, pieces))
     });
-    let body = StreamBody::new(stream.map(|piece| Ok::<_, Infallible>(Frame::data(piece))));
-    let mut response = Response::new(BodyExt::boxed(body));
+    let body = Body::from_stream(stream.map(Ok::<_, Infallible>));
+    let mut response = Response::new(body);
     let text = header::HeaderValue::from_static("text/plain");
     response.headers_mut().insert(header::CONTENT_TYPE, text);
     response
@@ -69,77 +59,40 @@ pub async fn run(config: Config, questions: mpsc::UnboundedSender<Question>) {
 }
 
 async fn serve(config: &Config, questions: &mpsc::UnboundedSender<Question>) -> Result<(), String> {
-    let acceptor = TlsAcceptor::from(Arc::new(tls(&config.client_ca)?));
+    let tls = tls(&config.client_ca)?;
     let listener = TcpListener::bind((Ipv4Addr::UNSPECIFIED, config.port))
         .await
         .map_err(|error| format!("listen tcp 0.0.0.0:{}: {error}", config.port))?;
-    loop {
-        let (stream, _) = listener.accept().await.map_err(|error| error.to_string())?;
-        let (acceptor, questions) = (acceptor.clone(), questions.clone());
-        tokio::spawn(async move {
-            // Whoever is not let in sees why in the handshake.
-            let Ok(stream) = acceptor.accept(stream).await else {
-                return;
-            };
-            let service = service_fn(move |request| {
-                let questions = questions.clone();
-                async move { Ok::<_, Infallible>(route(request, &questions).await) }
-            });
-            let _ = hyper::server::conn::http1::Builder::new()
-                .serve_connection(TokioIo::new(stream), service)
-                .with_upgrades()
-                .await;
-        });
-    }
+    let questions = questions.clone();
+    let handler: Handler = Arc::new(move |request| {
+        let questions = questions.clone();
+        Box::pin(async move { route(request, &questions).await })
+    });
+    Server::default().listen(listener, Some(tls), handler).await;
+    Ok(())
 }
 
 fn tls(client_ca: &Path) -> Result<ServerConfig, String> {
     let dir = Path::new("/var/lib/kubelet/pki");
-    let read =
-        |path: &Path| std::fs::read(path).map_err(|error| format!("{}: {error}", path.display()));
-    let chain = CertificateDer::pem_slice_iter(&read(&dir.join("kubelet.crt"))?)
-        .collect::<Result<Vec<_>, _>>()
-        .map_err(|error| error.to_string())?;
-    let key = PrivateKeyDer::from_pem_slice(&read(&dir.join("kubelet.key"))?)
-        .map_err(|error| error.to_string())?;
-    let mut roots = RootCertStore::empty();
-    for cert in CertificateDer::pem_slice_iter(&read(client_ca)?) {
-        let cert = cert.map_err(|error| error.to_string())?;
-        roots.add(cert).map_err(|error| error.to_string())?;
-    }
-    let provider = Arc::new(ring::default_provider());
-    let clients = WebPkiClientVerifier::builder_with_provider(roots.into(), Arc::clone(&provider))
-        .build()
-        .map_err(|error| error.to_string())?;
-    ServerConfig::builder_with_provider(provider)
-        .with_safe_default_protocol_versions()
-        .map_err(|error| error.to_string())?
-        .with_client_cert_verifier(clients)
-        .with_single_cert(chain, key)
-        .map_err(|error| error.to_string())
+    let pair = tls::load_key_pair(&dir.join("kubelet.crt"), &dir.join("kubelet.key"))?;
+    Ok(tls::server(
+        pair,
+        ClientAuth::Require(Roots::load(client_ca)?),
+    ))
 }
 
 async fn health(port: u16) {
     let Ok(listener) = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await else {
         return;
     };
-    while let Ok((stream, _)) = listener.accept().await {
-        let service = service_fn(|request: Request<Incoming>| async move {
-            let status = match request.uri().path() {
-                "/healthz" => StatusCode::OK,
-                _ => StatusCode::NOT_FOUND,
-            };
-            Ok::<_, Infallible>(full(
-                status,
-                if status == StatusCode::OK { "ok" } else { "" },
-            ))
-        });
-        tokio::spawn(async move {
-            let _ = hyper::server::conn::http1::Builder::new()
-                .serve_connection(TokioIo::new(stream), service)
-                .await;
-        });
-    }
+    let handler: Handler = Arc::new(|request| {
+        let response = match request.uri().path() {
+            "/healthz" => full(StatusCode::OK, "ok"),
+            _ => full(StatusCode::NOT_FOUND, ""),
+        };
+        Box::pin(async { response })
+    });
+    Server::default().listen(listener, None, handler).await;
 }
 
 /// A Pod of this node and one of its containers.

@@ -241,25 +241,12 @@ pub(super) async fn tls(cx: &Cx) -> Outcome {
     finish(cx, object, "failed to create secret").await
 }
 
-/// The pair must parse; that key and certificate belong together is checked as
-/// far as rustls can tell.
+/// Checks that certificate and key parse and belong together.
 fn check_pair(certificate: &[u8], key: &[u8]) -> Outcome {
-    use rustls_pki_types::pem::PemObject as _;
-    let no_pem =
-        |what: &str| Error::Message(format!("tls: failed to find any PEM data in {what} input"));
-    let chain: Result<Vec<_>, _> =
-        rustls_pki_types::CertificateDer::pem_slice_iter(certificate).collect();
-    let chain = chain
-        .ok()
-        .filter(|c| !c.is_empty())
-        .ok_or_else(|| no_pem("certificate"))?;
-    let key = rustls_pki_types::PrivateKeyDer::from_pem_slice(key).map_err(|_| no_pem("key"))?;
-    let provider = rustls::crypto::ring::default_provider();
-    match rustls::sign::CertifiedKey::from_der(chain, key, &provider) {
-        Err(rustls::Error::InconsistentKeys(rustls::InconsistentKeys::KeyMismatch)) => {
-            fail("tls: private key does not match public key")
-        }
-        _ => Ok(()),
+    match net::tls::key_pair(certificate, key) {
+        // Go supports more keys than our TLS does, such as RSA with 1024 bits.
+        Ok(_) | Err(net::tls::KeyPairError::UnusableKey) => Ok(()),
+        Err(error) => fail(error.to_string()),
     }
 }
 

@@ -11,8 +11,6 @@ use std::path::{Path, PathBuf};
 use kube_api::klog;
 use parking_lot::Mutex;
 
-use super::TlsError;
-
 /// What tells that a file is another one than before; nothing while it is not there.
 type Stamp = Option<(u64, i64, i64, u64)>;
 
@@ -21,7 +19,7 @@ fn stamp(path: &Path) -> Stamp {
     Some((meta.ino(), meta.mtime(), meta.mtime_nsec(), meta.len()))
 }
 
-type Make<T> = Box<dyn Fn() -> Result<T, TlsError> + Send + Sync>;
+type Make<T> = Box<dyn Fn() -> Result<T, String> + Send + Sync>;
 
 /// A value that is made of files.
 pub struct Fresh<T> {
@@ -34,8 +32,8 @@ impl<T: Clone> Fresh<T> {
     /// Makes the value for the first time. `files` are those whose change makes it again.
     pub fn new(
         files: Vec<PathBuf>,
-        make: impl Fn() -> Result<T, TlsError> + Send + Sync + 'static,
-    ) -> Result<Self, TlsError> {
+        make: impl Fn() -> Result<T, String> + Send + Sync + 'static,
+    ) -> Result<Self, String> {
         let stamps = files.iter().map(|file| stamp(file)).collect();
         let made = Mutex::new((stamps, make()?));
         Ok(Self {
@@ -84,7 +82,7 @@ mod tests {
         let path = file.clone();
         let fresh = Fresh::new(vec![file.clone()], move || {
             let text = fs::read_to_string(&path).unwrap_or_default();
-            text.parse::<u32>().map_err(|_| TlsError::KeyMismatch)
+            text.parse::<u32>().map_err(|error| error.to_string())
         })
         .unwrap();
         assert_eq!(fresh.current(), 1);

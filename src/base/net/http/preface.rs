@@ -106,7 +106,7 @@ impl<S> Watched<S> {
                 self.ends,
                 go::errno(error)
             ),
-            None => go::stream(error),
+            None => crate::error::describe(error),
         };
         let failure = if operation == "write" {
             Failure::Write(text)

@@ -1,0 +1,129 @@
+//! Connection errors.
+
+use std::{fmt, io};
+
+/// The result of a network operation.
+pub type Result<T> = std::result::Result<T, Error>;
+
+/// The step at which a connection failed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ErrorKind {
+    /// Nothing listens at the address.
+    Refused,
+    /// Any other failure to resolve or reach the address.
+    Dial,
+    /// The TLS handshake failed.
+    Handshake,
+    /// The server did not send its first HTTP/2 frame.
+    Preface,
+    /// The connection broke, or a request could not be completed.
+    Transfer,
+    /// A body is longer than the caller allows.
+    TooLarge,
+}
+
+/// A failure, displayed as Go's `net`, `crypto/tls` and `net/http` report it.
+#[derive(Debug, Clone)]
+pub struct Error {
+    pub kind: ErrorKind,
+    message: String,
+}
+
+impl Error {
+    pub fn new(kind: ErrorKind, message: impl Into<String>) -> Self {
+        Self {
+            kind,
+            message: message.into(),
+        }
+    }
+
+    pub(crate) fn io(kind: ErrorKind, error: &io::Error) -> Self {
+        Self::new(kind, describe(error))
+    }
+
+    /// The message as grpc-go wraps it: `connection error: desc = "transport: …"`.
+    pub fn grpc(&self) -> String {
+        let step = match self.kind {
+            ErrorKind::Refused | ErrorKind::Dial => "transport: Error while dialing",
+            ErrorKind::Handshake => "transport: authentication handshake failed",
+            ErrorKind::Preface => "error reading server preface",
+            ErrorKind::Transfer | ErrorKind::TooLarge => return self.to_string(),
+        };
+        format!(
+            "connection error: desc = {:?}",
+            [step, &self.message].join(": ")
+        )
+    }
+}
+
+impl fmt::Display for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.message)
+    }
+}
+
+impl std::error::Error for Error {}
+
+impl From<hyper::Error> for Error {
+    fn from(error: hyper::Error) -> Self {
+        let mut cause: &(dyn std::error::Error + 'static) = &error;
+        while let Some(inner) = cause.source().filter(|_| !cause.is::<io::Error>()) {
+            cause = inner;
+        }
+        let message = match cause.downcast_ref() {
+            Some(error) => describe(error),
+            None if error.is_parse() => {
+                "net/http: HTTP/1.x transport connection broken: malformed HTTP response".into()
+            }
+            None if error.is_incomplete_message() || error.is_canceled() || error.is_closed() => {
+                "EOF".into()
+            }
+            None => cause.to_string(),
+        };
+        Self::new(ErrorKind::Transfer, message)
+    }
+}
+
+/// Go's message for an error of a stream, which may wrap a TLS error.
+pub(crate) fn describe(error: &io::Error) -> String {
+    let inner = error.get_ref().and_then(|inner| inner.downcast_ref());
+    match (inner, error.kind()) {
+        (Some(error), _) => crate::tls::messages::describe(error),
+        (None, io::ErrorKind::UnexpectedEof) => "EOF".to_owned(),
+        (None, io::ErrorKind::ConnectionReset) => format!("read: {}", go::errno(error)),
+        (None, _) => go::errno(error),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rustls::AlertDescription;
+
+    use super::*;
+
+    #[test]
+    fn stream_errors_match_go() {
+        let alert = |alert| io::Error::other(rustls::Error::AlertReceived(alert));
+        for (error, text) in [
+            (io::ErrorKind::UnexpectedEof.into(), "EOF"),
+            (
+                io::Error::from_raw_os_error(104),
+                "read: connection reset by peer",
+            ),
+            (
+                alert(AlertDescription::BadCertificate),
+                "remote error: tls: bad certificate",
+            ),
+            (
+                alert(AlertDescription::DecodeError),
+                "remote error: tls: error decoding message",
+            ),
+            (
+                alert(AlertDescription::Unknown(77)),
+                "remote error: tls: alert(77)",
+            ),
+        ] {
+            assert_eq!(describe(&error), text);
+        }
+    }
+}

@@ -1,0 +1,85 @@
+//! The HTTP/1.1 client.
+
+use std::time::{Duration, Instant};
+
+use http::{HeaderValue, Method, Request, Response, Uri, header};
+use hyper::body::Body as _;
+use hyper::client::conn::http1::{SendRequest, handshake};
+use hyper_util::rt::TokioIo;
+use parking_lot::Mutex;
+
+use super::{Body, Incoming};
+use crate::{BoxFuture, Dialer, Result};
+
+/// Older connections are not reused: etcd closes peer connections after 5 idle seconds.
+const MAX_IDLE: Duration = Duration::from_secs(3);
+
+/// HTTP/1.1 connections to one server. A response can outlive its pool.
+pub struct Pool {
+    dialer: Dialer,
+    /// Each with the time of its last response, whose body may still be streaming.
+    connections: Mutex<Vec<(SendRequest<Body>, Instant)>>,
+}
+
+impl Pool {
+    pub fn new(dialer: Dialer) -> Self {
+        Self {
+            dialer,
+            connections: Mutex::default(),
+        }
+    }
+
+    /// Sends a request on an idle or new connection, adding `Host` if it is missing.
+    ///
+    /// If a reused connection turns out to be closed, the request is repeated when that is
+    /// safe: it was never written, or it is a GET without a body.
+    pub fn send(&self, mut request: Request<Body>) -> BoxFuture<'_, Result<Response<Incoming>>> {
+        let target = request.uri().path_and_query().cloned();
+        *request.uri_mut() = target.map(Uri::from).unwrap_or_default();
+        if let Ok(host) = HeaderValue::from_str(self.dialer.address.authority()) {
+            request.headers_mut().entry(header::HOST).or_insert(host);
+        }
+        Box::pin(async move {
+            loop {
+                let (mut sender, reused) = match self.take_idle() {
+                    Some(sender) => (sender, true),
+                    None => (self.connect().await?, false),
+                };
+                let copy = reused.then(|| copy_of_get(&request)).flatten();
+                match sender.try_send_request(request).await {
+                    Ok(response) => {
+                        self.connections.lock().push((sender, Instant::now()));
+                        return Ok(response);
+                    }
+                    Err(mut error) => match error.take_message().or(copy) {
+                        Some(again) if reused => request = again,
+                        _ => return Err(error.into_error().into()),
+                    },
+                }
+            }
+        })
+    }
+
+    fn take_idle(&self) -> Option<SendRequest<Body>> {
+        let mut all = self.connections.lock();
+        all.retain(|(sender, used)| !sender.is_closed() && used.elapsed() < MAX_IDLE);
+        let idle = all.iter().rposition(|(sender, _)| sender.is_ready())?;
+        Some(all.remove(idle).0)
+    }
+
+    async fn connect(&self) -> Result<SendRequest<Body>> {
+        let (sender, connection) = handshake(TokioIo::new(self.dialer.dial().await?)).await?;
+        // Its errors are reported by the request in flight.
+        tokio::spawn(connection.with_upgrades());
+        Ok(sender)
+    }
+}
+
+fn copy_of_get(request: &Request<Body>) -> Option<Request<Body>> {
+    (request.method() == Method::GET && request.body().is_end_stream()).then(|| {
+        let mut copy = Request::new(Body::empty());
+        *copy.uri_mut() = request.uri().clone();
+        *copy.headers_mut() = request.headers().clone();
+        copy
+    })
+}

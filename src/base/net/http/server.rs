@@ -1,0 +1,129 @@
+//! The server: HTTP/1.1 with upgrades or HTTP/2, whichever the client starts with.
+
+use std::convert::Infallible;
+use std::future::pending;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use http::{Request, Response};
+use hyper::service::service_fn;
+use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use hyper_util::server::conn::auto;
+use tokio::net::TcpListener;
+
+use super::{Body, Incoming, Keepalive};
+use crate::{BoxFuture, Stream, tls};
+
+/// How long a client may take to send the headers of a request.
+const HEADER_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Answers requests.
+pub type Handler =
+    Arc<dyn Fn(Request<Incoming>) -> BoxFuture<'static, Response<Body>> + Send + Sync>;
+
+/// HTTP/2 settings of a server.
+#[derive(Debug, Clone, Copy)]
+pub struct ServerOptions {
+    /// The limit per connection.
+    pub max_concurrent_streams: u32,
+    /// `None` sends no pings.
+    pub keepalive: Option<Keepalive>,
+}
+
+/// Serves connections.
+#[derive(Clone)]
+pub struct Server(Arc<auto::Builder<TokioExecutor>>);
+
+impl Default for Server {
+    /// A server with the defaults of Go's `net/http`.
+    fn default() -> Self {
+        Self::new(ServerOptions {
+            max_concurrent_streams: 250,
+            keepalive: None,
+        })
+    }
+}
+
+impl Server {
+    pub fn new(options: ServerOptions) -> Self {
+        let mut builder = auto::Builder::new(TokioExecutor::new());
+        builder
+            .http1()
+            .timer(TokioTimer::new())
+            // As Go writes them.
+            .title_case_headers(true)
+            .header_read_timeout(HEADER_TIMEOUT);
+        let mut http2 = builder.http2();
+        http2
+            .timer(TokioTimer::new())
+            .max_concurrent_streams(options.max_concurrent_streams);
+        if let Some(Keepalive { interval, timeout }) = options.keepalive {
+            http2
+                .keep_alive_interval(interval)
+                .keep_alive_timeout(timeout);
+        }
+        Self(Arc::new(builder))
+    }
+
+    /// Serves one connection until it ends. Errors concern only the client and are ignored.
+    pub fn serve(&self, stream: Stream, handler: Handler) -> BoxFuture<'_, ()> {
+        self.serve_until(stream, handler, Box::pin(pending()))
+    }
+
+    /// Like [`Server::serve`], but only finishes the requests in flight once `shutdown` is ready.
+    pub fn serve_until<'a>(
+        &'a self,
+        stream: Stream,
+        handler: Handler,
+        shutdown: BoxFuture<'a, ()>,
+    ) -> BoxFuture<'a, ()> {
+        let service = service_fn(move |request| {
+            let response = handler(request);
+            async { Ok::<_, Infallible>(response.await) }
+        });
+        let connection = self
+            .0
+            .serve_connection_with_upgrades(TokioIo::new(stream), service);
+        Box::pin(async move {
+            let mut connection = pin!(connection);
+            tokio::select! {
+                _ = &mut connection => return,
+                () = shutdown => connection.as_mut().graceful_shutdown(),
+            }
+            let _ = connection.await;
+        })
+    }
+
+    /// Serves all connections of a listener, with TLS if it is configured. Never returns.
+    pub fn listen(
+        self,
+        listener: TcpListener,
+        tls: Option<tls::ServerConfig>,
+        handler: Handler,
+    ) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            loop {
+                let Ok((stream, _)) = listener.accept().await else {
+                    // Usually the process is out of file descriptors until a connection closes.
+                    tokio::time::sleep(Duration::from_millis(50)).await;
+                    continue;
+                };
+                // A failure here only costs latency.
+                let _ = stream.set_nodelay(true);
+                let (server, tls, handler) = (self.clone(), tls.clone(), handler.clone());
+                tokio::spawn(async move {
+                    let mut stream: Stream = Box::new(stream);
+                    if let Some(config) = tls {
+                        // A rejected client learns the reason from the alert.
+                        let Ok(accepted) = tls::accept(config, stream).await else {
+                            return;
+                        };
+                        stream = accepted.stream;
+                    }
+                    server.serve(stream, handler).await;
+                });
+            }
+        })
+    }
+}

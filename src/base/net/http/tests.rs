@@ -1,0 +1,84 @@
+//! The clients against servers on loopback.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use http::{Request, Response};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpListener;
+
+use super::*;
+use crate::Dialer;
+
+async fn listener() -> (TcpListener, Dialer) {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    (listener, Dialer::tcp(&address, None))
+}
+
+fn request(method: &str) -> Request<Body> {
+    Request::builder()
+        .method(method)
+        .body(Body::empty())
+        .unwrap()
+}
+
+/// The body, or the error.
+async fn text(response: Result<Response<Incoming>>) -> String {
+    match response {
+        Ok(response) => {
+            String::from_utf8_lossy(&read(response.into_body(), 9).await.unwrap()).into()
+        }
+        Err(error) => error.to_string(),
+    }
+}
+
+#[tokio::test]
+async fn a_pool_reuses_connections_and_repeats_only_gets() {
+    let (listener, dialer) = listener().await;
+    // Each connection answers twice with its number, and closes on the third request.
+    tokio::spawn(async move {
+        for number in 1..=3 {
+            let (mut stream, _) = listener.accept().await.unwrap();
+            let response = format!("HTTP/1.1 200 OK\r\nContent-Length: 1\r\n\r\n{number}");
+            for response in [&response, &response, ""] {
+                let _ = stream.read(&mut [0; 1024]).await;
+                let _ = stream.write_all(response.as_bytes()).await;
+            }
+        }
+    });
+    let pool = Pool::new(dialer);
+    let mut seen = Vec::new();
+    for method in ["GET", "POST", "GET", "GET", "POST", "POST"] {
+        seen.push(text(pool.send(request(method)).await).await);
+    }
+    assert_eq!(seen, ["1", "1", "2", "2", "EOF", "3"]);
+}
+
+#[tokio::test]
+async fn a_channel_reports_a_failure_and_reconnects() {
+    let (listener, dialer) = listener().await;
+    tokio::spawn(async move {
+        let (mut wrong, _) = listener.accept().await.unwrap();
+        wrong
+            .write_all(b"HTTP/1.1 400 Bad Request\r\n")
+            .await
+            .unwrap();
+        let handler: Handler = Arc::new(|_| Box::pin(async { Response::new("ok".into()) }));
+        Server::default().listen(listener, None, handler).await;
+    });
+    let minute = Duration::from_secs(60);
+    let keepalive = Keepalive {
+        interval: minute,
+        timeout: minute,
+    };
+    let channel = Channel::new(Box::new(move || dialer.clone()), keepalive);
+    let (first, second) = tokio::join!(channel.send(request("GET")), channel.send(request("GET")));
+    assert!(first.is_err() && second.is_err(), "both share one attempt");
+    assert_eq!(
+        channel.grpc_error().unwrap(),
+        r#"connection error: desc = "error reading server preface: http2: frame too large""#
+    );
+    assert_eq!(text(channel.send(request("GET")).await).await, "ok");
+    assert_eq!(channel.grpc_error(), None);
+}

@@ -1,0 +1,168 @@
+//! Go's messages for TLS errors (Go 1.22, `crypto/tls/alert.go`, `crypto/x509/verify.go`).
+
+use jiff::{Timestamp, tz::TimeZone};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::{AlertDescription, CertificateError, InvalidMessage};
+use x509_parser::prelude::{FromDer as _, X509Certificate};
+use x509_parser::public_key::PublicKey;
+
+use super::{Certificate, Names, v1::check_dates};
+
+/// The error for a rejected server certificate. Whatever webpki found first, Go checks the
+/// dates, then the name, then the chain.
+pub(super) fn reject_server(
+    why: &CertificateError,
+    der: &CertificateDer<'_>,
+    roots: &[Certificate],
+    name: &ServerName<'_>,
+    now: UnixTime,
+) -> rustls::Error {
+    let Ok((_, leaf)) = X509Certificate::from_der(der) else {
+        return CertificateError::BadEncoding.into();
+    };
+    let names = Names::of(der);
+    let reason = match (check_dates(&leaf, now), why) {
+        (Err(dates), _) => certificate(&dates),
+        (_, CertificateError::NotValidForNameContext { .. }) => wrong_name(&names, name),
+        _ if !names.covers(&name.to_str()) => wrong_name(&names, name),
+        (_, CertificateError::UnknownIssuer | CertificateError::BadSignature) => {
+            certificate(why) + &authority_hint(&leaf, roots).unwrap_or_default()
+        }
+        _ => certificate(why),
+    };
+    // Go's clients always send the alert `bad certificate`. Of the errors that make rustls
+    // send it, only this one can carry a text.
+    CertificateError::NotValidForNameContext {
+        expected: name.to_owned(),
+        presented: vec![reason],
+    }
+    .into()
+}
+
+/// What Go adds when a CA has the issuer's name but a different key.
+fn authority_hint(leaf: &X509Certificate<'_>, roots: &[Certificate]) -> Option<String> {
+    let mut roots = roots.iter().flat_map(|der| X509Certificate::from_der(der));
+    let (_, root) = roots.find(|(_, root)| root.subject().as_raw() == leaf.issuer().as_raw())?;
+    let failure = match root.public_key().parsed() {
+        Ok(PublicKey::EC(_)) => "x509: ECDSA verification failure",
+        _ => "crypto/rsa: verification error",
+    };
+    let name = root
+        .subject()
+        .iter_common_name()
+        .find_map(|name| name.as_str().ok());
+    Some(format!(
+        " (possibly because of \"{failure}\" while trying to verify candidate authority \
+         certificate \"{}\")",
+        name.unwrap_or_default()
+    ))
+}
+
+fn wrong_name(names: &Names, name: &ServerName<'_>) -> String {
+    let wanted = name.to_str();
+    let valid = match name {
+        ServerName::IpAddress(_) if names.ips.is_empty() => {
+            return format!(
+                "cannot validate certificate for {wanted} because it doesn't contain any IP SANs"
+            );
+        }
+        ServerName::IpAddress(_) => names.ips.iter().map(ToString::to_string).collect(),
+        _ if names.dns.is_empty() => {
+            return format!("certificate is not valid for any names, but wanted to match {wanted}");
+        }
+        _ => names.dns.clone(),
+    };
+    format!(
+        "certificate is valid for {}, not {wanted}",
+        valid.join(", ")
+    )
+}
+
+fn rfc3339(time: &UnixTime, zone: &TimeZone) -> String {
+    let seconds = i64::try_from(time.as_secs()).unwrap_or(i64::MAX);
+    let time = Timestamp::from_second(seconds).unwrap_or(Timestamp::MAX);
+    match zone.to_offset(time) {
+        offset if offset.is_zero() => time.to_string(),
+        offset => time.display_with_offset(offset).to_string(),
+    }
+}
+
+/// An error of TLS.
+pub(crate) fn describe(error: &rustls::Error) -> String {
+    match error {
+        rustls::Error::InvalidCertificate(why) => format!(
+            "tls: failed to verify certificate: x509: {}",
+            certificate(why)
+        ),
+        rustls::Error::AlertReceived(alert) => {
+            format!("remote error: tls: {}", alert_text(*alert))
+        }
+        rustls::Error::NoCertificatesPresented => {
+            "tls: client didn't provide a certificate".to_owned()
+        }
+        rustls::Error::InvalidMessage(
+            InvalidMessage::InvalidContentType | InvalidMessage::UnknownProtocolVersion,
+        ) => "tls: first record does not look like a TLS handshake".to_owned(),
+        rustls::Error::PeerIncompatible(reason) => {
+            format!("tls: no protocol or cipher suite in common ({reason:?})")
+        }
+        other => format!("tls: {other}"),
+    }
+}
+
+fn certificate(why: &CertificateError) -> String {
+    const DATED: &str = "certificate has expired or is not yet valid";
+    match why {
+        // A CA of the same name with another key does not know the certificate either.
+        CertificateError::UnknownIssuer | CertificateError::BadSignature => {
+            "certificate signed by unknown authority".to_owned()
+        }
+        CertificateError::ExpiredContext { time, not_after } => format!(
+            "{DATED}: current time {} is after {}",
+            rfc3339(time, go::local_zone()),
+            rfc3339(not_after, &TimeZone::UTC)
+        ),
+        CertificateError::NotValidYetContext { time, not_before } => format!(
+            "{DATED}: current time {} is before {}",
+            rfc3339(time, go::local_zone()),
+            rfc3339(not_before, &TimeZone::UTC)
+        ),
+        CertificateError::Expired | CertificateError::NotValidYet => DATED.to_owned(),
+        // Made by `reject_server`.
+        CertificateError::NotValidForNameContext { presented, .. } => presented.concat(),
+        CertificateError::InvalidPurpose | CertificateError::InvalidPurposeContext { .. } => {
+            "certificate specifies an incompatible key usage".to_owned()
+        }
+        CertificateError::BadEncoding => "malformed certificate".to_owned(),
+        CertificateError::Other(inner) if format!("{inner:?}").contains("CaUsedAsEndEntity") => {
+            "certificate is that of a CA and not of a client".to_owned()
+        }
+        other => other.to_string(),
+    }
+}
+
+/// The common ones of `alertText` in Go's `crypto/tls`, without its `tls: `.
+fn alert_text(alert: AlertDescription) -> String {
+    let text = match alert {
+        AlertDescription::UnexpectedMessage => "unexpected message",
+        AlertDescription::BadRecordMac => "bad record MAC",
+        AlertDescription::HandshakeFailure => "handshake failure",
+        AlertDescription::BadCertificate => "bad certificate",
+        AlertDescription::UnsupportedCertificate => "unsupported certificate",
+        AlertDescription::CertificateRevoked => "revoked certificate",
+        AlertDescription::CertificateExpired => "expired certificate",
+        AlertDescription::CertificateUnknown => "unknown certificate",
+        AlertDescription::IllegalParameter => "illegal parameter",
+        AlertDescription::UnknownCA => "unknown certificate authority",
+        AlertDescription::AccessDenied => "access denied",
+        AlertDescription::DecodeError => "error decoding message",
+        AlertDescription::DecryptError => "error decrypting message",
+        AlertDescription::ProtocolVersion => "protocol version not supported",
+        AlertDescription::InsufficientSecurity => "insufficient security level",
+        AlertDescription::InternalError => "internal error",
+        AlertDescription::NoApplicationProtocol => "no application protocol",
+        AlertDescription::CertificateRequired => "certificate required",
+        other => return format!("alert({})", u8::from(other)),
+    };
+    text.to_owned()
+}

@@ -1,0 +1,87 @@
+//! Errors, with client-go's messages.
+
+use http::StatusCode;
+use serde_json::{Value, json};
+
+/// The result of a request.
+pub type Result<T> = std::result::Result<T, Error>;
+
+/// Why a request failed.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// The configuration, or a file that it names, cannot be used.
+    #[error("{0}")]
+    Config(String),
+    /// There was no response. `request` reads `Get "https://…"`.
+    #[error("{request}: {cause}")]
+    NoResponse { request: String, cause: net::Error },
+    /// The connection broke during the response.
+    #[error(transparent)]
+    Interrupted(#[from] net::Error),
+    /// The timeout expired during the response.
+    #[error(
+        "context deadline exceeded (Client.Timeout or context cancellation while reading body)"
+    )]
+    TimedOut,
+    /// The request cannot be encoded, or the response cannot be decoded.
+    #[error("{0}")]
+    Malformed(String),
+    /// The server reported a failure. `status` is a `Status` object.
+    #[error("{}", status["message"].as_str().unwrap_or(code.as_str()))]
+    Status { code: StatusCode, status: Value },
+}
+
+impl Error {
+    /// The HTTP status, if the server answered.
+    pub fn code(&self) -> Option<StatusCode> {
+        match self {
+            Self::Status { code, .. } => Some(*code),
+            _ => None,
+        }
+    }
+
+    pub fn is_not_found(&self) -> bool {
+        self.code() == Some(StatusCode::NOT_FOUND)
+    }
+
+    /// Whether the request was refused because the namespace is being deleted.
+    pub fn is_terminating(&self) -> bool {
+        self.code() == Some(StatusCode::FORBIDDEN) && self.to_string().contains("being terminated")
+    }
+
+    pub fn is_conflict(&self) -> bool {
+        self.code() == Some(StatusCode::CONFLICT)
+    }
+}
+
+/// A failed answer as an error: the server's `Status`, or one made from the
+/// HTTP status as client-go does (`apimachinery/pkg/api/errors`).
+pub(crate) fn failure(status: StatusCode, body: &[u8]) -> Error {
+    if let Ok(value) = serde_json::from_slice::<Value>(body)
+        && value["kind"] == "Status"
+    {
+        return Error::Status {
+            code: status,
+            status: value,
+        };
+    }
+    let said = String::from_utf8_lossy(body).trim().to_owned();
+    let (reason, message) = match status.as_u16() {
+        401 => ("Unauthorized", "the server has asked for the client to provide credentials".to_owned()),
+        403 => ("Forbidden", said.clone()),
+        404 => ("NotFound", "the server could not find the requested resource".to_owned()),
+        405 => ("MethodNotAllowed", "the server does not allow this method on the requested resource".to_owned()),
+        406 => ("NotAcceptable", said.clone()),
+        409 => ("Conflict", "the server reported a conflict".to_owned()),
+        415 => ("UnsupportedMediaType", said.clone()),
+        429 => ("TooManyRequests", "the server has received too many requests and has asked us to try again later".to_owned()),
+        503 => ("ServiceUnavailable", "the server is currently unable to handle the request".to_owned()),
+        504 => ("Timeout", "the server was unable to return a response in the time allotted, but may still be processing the request".to_owned()),
+        500.. => ("InternalError", format!("an error on the server ({}) has prevented the request from succeeding", kube_api::gofmt::quote(&said))),
+        _ => ("", format!("the server responded with the status code {} but did not return more information", status.as_u16())),
+    };
+    Error::Status {
+        code: status,
+        status: json!({"kind": "Status", "status": "Failure", "reason": reason, "message": message, "code": status.as_u16()}),
+    }
+}
