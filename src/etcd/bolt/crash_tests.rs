@@ -50,7 +50,7 @@ fn contents(db: &Db) -> Model {
     model
 }
 
-/// Opens what a crash left and compares it with what it may be.
+/// Opens a crashed database and checks that it matches one of the allowed states.
 fn judge(
     bytes: Vec<u8>,
     freelist_sync: bool,
@@ -138,7 +138,7 @@ fn many_crashes_one_after_another() {
                 unreachable!("the disk fails at last");
             };
             let bytes = disk.after_crash(&mut dice);
-            // Opening may write (a free list), so the judge's disk lives on.
+            // Opening may write a freelist, so continue with the disk that `judge` returned.
             let what = format!("seed {seed}, life {life}");
             let found;
             (disk, found) = judge(bytes, freelist_sync, [&done, &flying], &what);
@@ -197,7 +197,7 @@ fn an_interrupted_creation_is_begun_again() {
     let db = Db::open_with(Arc::new(disk.clone()), options(false)).unwrap();
     batch(&db, &mut Model::new(), &mut Dice(1)).unwrap();
     assert!(disk.steps() > 4);
-    // A larger file of zeros once held data: that is not ours to replace.
+    // A larger all-zero file once held data, so it must not be reinitialised.
     let disk = FaultDisk::with(vec![0; 5 * 1024]);
     let error = Db::open_with(Arc::new(disk), options(false)).err().unwrap();
     assert_eq!(error.reference_text(), Some("invalid database"));

@@ -20,8 +20,8 @@ fn options(read_only: bool, freelist_sync: bool) -> Options {
     }
 }
 
-/// A file with everything in it: branches, overflow, nested and inline
-/// buckets, free pages, with and without a free list.
+/// A file with everything in it: branches, overflow, nested and inline buckets, free pages, with
+/// and without a freelist.
 fn sample(freelist_sync: bool) -> Vec<u8> {
     let disk = FaultDisk::default();
     let db = Db::open_with(Arc::new(disk.clone()), options(false, freelist_sync)).expect("opens");
@@ -61,10 +61,10 @@ enum Harm {
     Byte(u32, u8),
     /// A field of a page's header or of its first records.
     Word(u16, u8, u32),
-    /// A page in the place of another, its number made right.
+    /// Copies one page over another and fixes its ID.
     Copy(u16, u16),
     Zero(u16),
-    /// A word of the record in both meta pages, their sums made right.
+    /// Changes a word in both meta records and fixes their checksums.
     Meta(u8, u64),
     Cut(u32),
 }
@@ -228,7 +228,7 @@ proptest! {
     }
 }
 
-/// All children of a branch made the branch itself: a tree without end.
+/// Points all of a branch's children back at the branch, forming a cycle.
 #[test]
 fn a_tree_that_runs_in_a_circle_is_named() {
     let mut bytes = SAMPLES[0].clone();
@@ -302,8 +302,7 @@ proptest! {
     }
 }
 
-/// Twenty branches, each with ten children that are all the next branch: as
-/// many ways to the leaf as no walk can go.
+/// Twenty branches whose ten children all point to the next branch, giving too many paths to walk.
 #[test]
 fn a_tree_with_countless_ways_is_left_at_the_second_one() {
     let mut bytes = SAMPLES[0].clone();
@@ -381,7 +380,7 @@ fn a_cut_file_says_so() {
     }
 }
 
-/// A meta page whose sum is right and whose page size cannot be.
+/// A meta page with a valid checksum but an invalid page size.
 #[test]
 fn a_page_size_that_cannot_be_is_refused() {
     for size in [0, 512, 4000, 1 << 25] {

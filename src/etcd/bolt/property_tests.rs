@@ -109,7 +109,7 @@ fn read_all(mut cursor: Cursor<'_>, bucket: &dyn Fn(&[u8]) -> Result<Model>) -> 
         };
         model.entries.insert(key.to_vec(), entry);
     }
-    // The way back shows the same keys.
+    // Iterating backwards gives the same keys.
     let mut keys = model.entries.keys().rev();
     while let Some((key, _)) = cursor.prev()? {
         assert_eq!(Some(&key.to_vec()), keys.next());
@@ -286,7 +286,7 @@ proptest! {
     }
 }
 
-/// A check comes by all buckets and pairs of the root's buckets, in the order of a walk.
+/// The check visits all top-level buckets and their pairs, in cursor order.
 fn check_shows_what_it_holds(tx: &ReadTx) -> Result<()> {
     type Bucket = (Vec<u8>, Vec<(Vec<u8>, Option<Vec<u8>>)>);
     let mut shown: Vec<Bucket> = Vec::new();

@@ -175,7 +175,7 @@ fn pages_that_are_not_there_are_refused() {
     assert_eq!(raw.read_page(4).unwrap().header.id, 4);
 }
 
-/// The free list's own faults, in the words of the reference.
+/// Freelist errors are reported with bbolt's messages.
 #[test]
 fn a_wrong_free_list_is_noticed() {
     let (_dir, path) = sample(true);
@@ -189,7 +189,7 @@ fn a_wrong_free_list_is_noticed() {
         u64::from_le_bytes(data[at..at + 8].try_into().unwrap())
     };
     let (first, second) = (entry(&list.data, 0), entry(&list.data, 1));
-    // A page in use is listed in the place of the first free one.
+    // A page in use is listed in place of the first free one.
     list.data[16..24].copy_from_slice(&meta.root.root.to_le_bytes());
     raw.write_page(meta.freelist, &list.data).unwrap();
     let mut found = findings(&path);

@@ -102,17 +102,17 @@ pub trait RaftInbox: Send + Sync + 'static {
     fn receive_snapshot(&self, index: u64) -> io::Result<Box<dyn IncomingSnapshot>>;
 }
 
-/// The answer of a peer's `/members`.
+/// The response of a peer's `/members`.
 #[derive(Clone, Debug)]
 pub struct PeerMembers {
-    /// `X-Etcd-Cluster-ID` of the answer.
+    /// `X-Etcd-Cluster-ID` of the response.
     pub cluster_id: u64,
     /// The JSON array of members as the peer sent it
     /// (`[{"id":1,"peerURLs":[…],"isLearner":true,"name":"a","clientURLs":[…]},…]`).
     pub members_json: Vec<u8>,
 }
 
-/// The answer of a peer's `/version`.
+/// The response of a peer's `/version`.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct PeerVersions {
     /// `etcdserver`, for example "3.5.16".
@@ -135,7 +135,7 @@ pub trait PeerClient: Send + Sync {
         url: String,
         timeout: Duration,
     ) -> BoxFuture<'_, Result<PeerVersions, EtcdError>>;
-    /// `POST <url>/leases` with a `LeaseKeepAliveRequest`; the answer's TTL in seconds.
+    /// `POST <url>/leases` with a `LeaseKeepAliveRequest`; the response's TTL in seconds.
     /// `EtcdError::LeaseNotFound` if the peer answers 404.
     fn lease_renew(
         &self,
@@ -158,8 +158,8 @@ pub trait PeerClient: Send + Sync {
         id: u64,
         timeout: Duration,
     ) -> BoxFuture<'_, Result<Vec<u8>, EtcdError>>;
-    /// `GET/POST <url>/members/hashkv` with `{"revision":N}` (etcd 3.5's PeerHashKV):
-    /// the JSON body of the answer.
+    /// `GET/POST <url>/members/hashkv` with `{"revision":N}` (etcd 3.5's PeerHashKV): the JSON body
+    /// of the response.
     fn hash_kv(
         &self,
         url: String,

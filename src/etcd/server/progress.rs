@@ -96,7 +96,7 @@ impl Waiters {
     pub(crate) fn tell(&self, id: u64, outcome: Outcome) {
         let waiting = self.lock().remove(&id);
         if let Some(sender) = waiting {
-            // The one who asked may have gone away.
+            // The caller may be gone.
             let _ = sender.send(outcome);
         }
     }

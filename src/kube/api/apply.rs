@@ -13,12 +13,12 @@ use crate::object;
 use crate::resources::Resource;
 use crate::schema::{self, ListRule, Struct, Type};
 
-/// Where an applied object carries the set of applied fields until [`track`] books it.
+/// The temporary key that holds an applied object's field set until [`track`] records it.
 pub const MARK: &str = "$applied";
 
 type Tree = Map<String, Value>;
 
-/// Metadata that nobody owns.
+/// Metadata fields that never have an owner.
 const UNOWNED: [&str; 11] = [
     "name",
     "namespace",
@@ -33,7 +33,7 @@ const UNOWNED: [&str; 11] = [
     "generateName",
 ];
 
-/// A field that someone else owns with another value.
+/// A field that another manager owns with a different value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Conflict {
     /// The owner as conflicts name it, e.g. `"kubectl-edit" using apps/v1`.
@@ -49,7 +49,7 @@ impl Conflict {
     }
 }
 
-/// The message of a refused apply.
+/// The error message for an apply with conflicts.
 pub fn conflict_text(conflicts: &[Conflict]) -> String {
     let count = conflicts.len();
     let mut owners: Vec<&str> = conflicts.iter().map(|c| c.owner.as_str()).collect();
@@ -103,7 +103,7 @@ fn kind_of(owner: Option<&Struct>, field: &str, value: &Value) -> Kind {
     }
 }
 
-/// Structures that are owned as a whole.
+/// Whether a structure is atomic, i.e. owned as a whole.
 fn atomic(name: &str) -> bool {
     let short = name.rsplit('.').next().unwrap_or(name);
     matches!(
@@ -195,7 +195,7 @@ fn changed(
         if newly_mapped && !below.is_empty() {
             below.insert(".".to_string(), json!({}));
         }
-        // An empty map was set; a map whose every field is nobody's was not.
+        // An empty map counts as set; a map of only unowned fields doesn't.
         let hollow = value.as_object().is_some_and(|map| !map.is_empty());
         let nothing_below =
             below.is_empty() && !matches!(kind, Kind::Leaf) && (!before.is_null() || hollow);
@@ -266,7 +266,7 @@ fn subtract(tree: &mut Tree, from: &Tree) {
     }
 }
 
-/// Takes out what is no longer there.
+/// Removes the fields that no longer exist in `value`.
 fn prune(tree: &mut Tree, value: &Value) {
     let keys: Vec<String> = tree.keys().cloned().collect();
     for key in keys {
@@ -318,9 +318,8 @@ fn entry_tree(entry: &Value) -> Tree {
     object::map(entry, "fieldsV1").cloned().unwrap_or_default()
 }
 
-/// Books the difference between `old` (null for a new object) and `new` in the
-/// managed fields of `new`: as an apply if the object carries [`MARK`], else as an
-/// update by `manager`.
+/// Records the difference between `old` (null for a new object) and `new` in the managed fields of
+/// `new`: as an apply if the object carries [`MARK`], else as an update by `manager`.
 pub fn track(
     resource: &Resource,
     old: &Value,
@@ -474,7 +473,7 @@ pub fn apply(
     }
     let mut new = old.clone();
     merge(&mut new, patch, shape, None, &[]);
-    // What was applied before and is not any more goes, unless someone else has it.
+    // Remove fields that this manager no longer applies, unless another one owns them.
     let mut gone = own;
     subtract_all(&mut gone, &wanted);
     subtract_all(&mut gone, &others);

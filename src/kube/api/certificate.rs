@@ -1,5 +1,4 @@
-//! Issues a certificate anew with what the old one says: `kubeadm certs renew`, and labs
-//! whose certificates have run out.
+//! Reissues certificates, for `kubeadm certs renew` and for labs with expired certificates.
 
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
@@ -14,7 +13,7 @@ pub struct Pair {
     pub key: String,
 }
 
-/// From when to when a certificate is valid, in seconds since 1970.
+/// A certificate's validity period, in Unix seconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Validity {
     pub from: i64,
@@ -24,7 +23,7 @@ pub struct Validity {
 /// Why no certificate could be issued.
 #[derive(Debug, thiserror::Error)]
 pub enum CertificateError {
-    /// A text that is no certificate; with whose it was said to be.
+    /// An invalid input: which one, and why.
     #[error("{0} is invalid: {1}")]
     Unreadable(&'static str, String),
     #[error("{0}")]
@@ -95,10 +94,10 @@ fn purposes(old: &X509Certificate<'_>) -> Vec<ExtendedKeyUsagePurpose> {
     purposes
 }
 
-/// Issues `old` anew: same subject, names and purposes, a new key, signed by the authority.
+/// Reissues `old` with the same subject, SANs and usages and a new key, signed by the given CA.
 ///
 /// # Errors
-/// A text that is no certificate or no key.
+/// A certificate or key can't be parsed.
 pub fn reissue(
     old: &str,
     authority_cert: &str,
@@ -128,10 +127,10 @@ pub fn reissue(
     })
 }
 
-/// Makes another authority of the same name as that of `cert`, which nobody trusts.
+/// Creates an untrusted CA with the same subject as `cert`.
 ///
 /// # Errors
-/// A text that is no certificate.
+/// `cert` can't be parsed.
 pub fn impostor(cert: &str, valid: Validity) -> Result<Pair, CertificateError> {
     let bytes = der(cert, "the CA certificate")?;
     let (_, old) = X509Certificate::from_der(&bytes)

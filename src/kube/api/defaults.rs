@@ -96,7 +96,7 @@ fn items<'a>(object: &'a mut Value, path: &str) -> impl Iterator<Item = &'a mut 
     here.and_then(Value::as_array_mut).into_iter().flatten()
 }
 
-/// Sets a field that is missing; an empty text is as good as none.
+/// Sets a field if it is missing or an empty string.
 fn set_default(object: &mut Value, path: &str, value: Value) {
     if value.is_string() && at(object, path) == "" {
         set(object, path, value);
@@ -124,7 +124,7 @@ pub(crate) fn namespace(object: &mut Value) {
 
 pub(crate) fn secret(object: &mut Value) {
     set_default(object, "type", json!("Opaque"));
-    // What was written as text is kept as bytes.
+    // `stringData` is merged into `data`.
     if let Some(Value::Object(plain)) = crate::object::remove(object, "stringData") {
         use base64::Engine as _;
         set_default(object, "data", json!({}));
@@ -135,7 +135,7 @@ pub(crate) fn secret(object: &mut Value) {
     }
 }
 
-/// Whether a Service has a port on the nodes or addresses outside the cluster.
+/// Whether a Service is reachable from outside, through node ports or external IPs.
 pub fn is_reachable(service: &Value) -> bool {
     match text(service, "spec.type") {
         "LoadBalancer" | "NodePort" => true,
@@ -287,8 +287,8 @@ pub(crate) fn job(object: &mut Value) {
     set_default(object, "status", json!({}));
 }
 
-/// Gives a new Job the selector and the labels by which it finds its Pods, unless the
-/// client says that it did. It needs the Job's name and uid.
+/// Generates a new Job's selector and Pod labels, unless `manualSelector` is set. Requires the
+/// Job's name and UID.
 pub fn job_selector(job: &mut Value) {
     if crate::object::flag(job, "spec.manualSelector") {
         return;
@@ -358,8 +358,8 @@ pub(crate) fn network_policy(object: &mut Value) {
     }
 }
 
-/// What a container gets that says nothing: the limit is the request, too, and where
-/// there is no limit the most and the least that are allowed.
+/// LimitRange defaults: the default limit falls back to the maximum, and the default request to the
+/// default limit, then the minimum.
 fn limits(limit: &mut Value) {
     if text(limit, "type") != "Container" {
         return;

@@ -1,8 +1,7 @@
-//! What names, keys and paths may look like, with the texts of the
-//! reference (apimachinery `util/validation`). A format is a function that returns
-//! what is wrong with a text: nothing if it is all right.
+//! Formats of names, keys and paths, with the messages of apimachinery's `util/validation`. Each
+//! function returns a list of problems, which is empty for valid input.
 
-/// What is wrong with a text.
+/// The problems found in a string.
 pub type Problems = Vec<String>;
 
 const LABEL: &str = "[a-z0-9]([-a-z0-9]*[a-z0-9])?";
@@ -229,7 +228,7 @@ pub fn no_backsteps(path: &str) -> Problems {
     })])
 }
 
-/// A relative path that stays where it begins.
+/// A relative path without `..`.
 pub fn descending_path(path: &str) -> Problems {
     let mut problems = failed([(path.starts_with('/'), &|| {
         "must be a relative path".to_string()

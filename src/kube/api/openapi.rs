@@ -1,5 +1,4 @@
-//! OpenAPI documents, made when they are asked for: v3 by group and version, and the
-//! definitions of v2.
+//! OpenAPI documents, generated on demand: v3 per group and version, and the v2 definitions.
 //!
 //! They hold what kubectl reads: the schemas with merge keys, and for each object
 //! path the PATCH operation with its media types and `fieldValidation` parameter.
@@ -51,8 +50,8 @@ fn kind_of(resource: &Resource) -> Value {
     json!({"group": resource.group, "version": resource.version, "kind": resource.kind})
 }
 
-/// Points references to where the document has them. In v3 a reference with other
-/// words beside it stands in `allOf`; v2 readers take the reference as it is.
+/// Rewrites `$ref`s to point under `base`. In v3, a `$ref` with sibling keywords is wrapped in
+/// `allOf`; v2 doesn't need that.
 fn polish(value: &mut Value, base: &str) {
     match value {
         Value::Object(map) => {
@@ -182,7 +181,7 @@ fn paths_v3(resource: &Resource, definition: &str, paths: &mut Map<String, Value
     }
 }
 
-/// The v3 document of a group and version; none if nothing is served there.
+/// The v3 document of a group and version; `None` if nothing is served there.
 pub fn v3(registry: &Registry, group: &str, version: &str) -> Option<Value> {
     let resources = registry.in_version(group, version);
     if resources.is_empty() {
@@ -208,7 +207,7 @@ pub fn v3(registry: &Registry, group: &str, version: &str) -> Option<Value> {
 /// The version that the documents and `/version` name.
 pub const VERSION: &str = "v1.32.4";
 
-/// The paths `/openapi/v3/…` that can be asked for.
+/// The available `/openapi/v3/…` paths.
 pub fn v3_index(registry: &Registry) -> Vec<(String, &str, &str)> {
     let mut index = Vec::new();
     for (group, versions) in registry.groups() {

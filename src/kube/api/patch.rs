@@ -1,5 +1,5 @@
-//! The three patches that carry changes: JSON patch, merge patch and strategic
-//! merge patch. (Server-side apply is in [`crate::apply`].)
+//! The three patch types: JSON patch, merge patch and strategic merge patch. (Server-side apply is
+//! in [`crate::apply`].)
 
 use serde_json::{Map, Value};
 
@@ -7,16 +7,16 @@ use crate::schema::Struct;
 
 mod strategic;
 
-/// Why a patch could not be applied; the text is the one of the reference.
+/// Why a patch couldn't be applied, with Kubernetes' message.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PatchError {
     /// The patch itself is malformed (400).
     #[error("{0}")]
     Malformed(String),
-    /// The patch does not fit the object (422).
+    /// The patch doesn't apply to the object (422).
     #[error("{0}")]
     Unprocessable(String),
-    /// Patch and object can't be merged, for which the reference has no code of its own (500).
+    /// The merge failed. Kubernetes has no specific status for this (500).
     #[error("{0}")]
     Unmergeable(String),
 }
@@ -34,8 +34,8 @@ pub fn json_patch(object: &Value, patch: &Value) -> Result<Value, PatchError> {
     Ok(result)
 }
 
-/// Applies an RFC 6902 patch as the API server does: what is not there is added by a
-/// replacement, too, if the object around it is there.
+/// Applies an RFC 6902 patch as the API server does: `replace` also adds a missing field if its
+/// parent exists.
 pub fn json_patch_served(object: &Value, patch: &Value) -> Result<Value, PatchError> {
     let mut result = object.clone();
     let operations = patch.as_array().map_or(&[][..], Vec::as_slice);
@@ -50,7 +50,7 @@ pub fn json_patch_served(object: &Value, patch: &Value) -> Result<Value, PatchEr
         result = json_patch(&result, &Value::Array(vec![operation]))?;
     }
     if operations.is_empty() {
-        // It may be no patch at all.
+        // The patch may be malformed.
         return json_patch(object, patch);
     }
     Ok(result)

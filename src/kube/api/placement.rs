@@ -22,7 +22,7 @@ pub fn tolerates(toleration: &Value, taint: &Value) -> bool {
     }
 }
 
-/// The first taint that keeps the Pod away.
+/// The first taint that the Pod doesn't tolerate.
 pub fn untolerated<'a>(pod: &Value, node: &'a Value, effects: &[&str]) -> Option<&'a Value> {
     let tolerations = list(pod, "spec.tolerations");
     list(node, "spec.taints").iter().find(|taint| {
@@ -69,8 +69,8 @@ pub fn affinity_matches(pod: &Value, node: &Value) -> bool {
             .any(|term| term_matches(term, node))
 }
 
-/// Whether a daemon's Pod belongs on a node, and whether one that is there stays: a taint
-/// that only keeps new Pods away does not drive it out.
+/// Whether a DaemonSet Pod should be created on a node, and whether an existing one may stay.
+/// NoSchedule taints only affect the former.
 pub fn fits_daemon(pod: &Value, node: &Value) -> (bool, bool) {
     let tolerates = |effects: &[&str]| untolerated(pod, node, effects).is_none();
     let matches = affinity_matches(pod, node);

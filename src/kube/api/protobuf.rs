@@ -13,7 +13,7 @@ use serde_json::{Map, Value, json};
 use crate::resources;
 use crate::schema::{self, Schema, Struct, Type};
 
-/// Why bytes could not be read.
+/// Why a message couldn't be decoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ProtobufError {
     /// The four bytes `k8s\0` are missing.
@@ -31,7 +31,7 @@ pub enum ProtobufError {
 
 struct Field {
     name: String,
-    /// The structure whose fields stand here, one level higher than in protobuf.
+    /// The embedded structure whose fields are inlined here in JSON.
     inline: Option<String>,
 }
 
@@ -72,8 +72,8 @@ fn table_name(definition: &str) -> &str {
         .unwrap_or(definition)
 }
 
-/// Where a field stands among those of a structure, given by the name of its definition; the
-/// second number is that within what stands one level higher in JSON.
+/// A field's position in the named definition. The second number is its position within an inlined
+/// structure.
 pub(crate) fn place(definition: &str, field: &str) -> Option<(u64, u64)> {
     let fields = numbers().get(table_name(definition))?;
     fields.iter().find_map(|(number, known)| {
@@ -116,7 +116,7 @@ impl<'a> Reader<'a> {
         Ok(taken)
     }
 
-    /// The next field's number and content; none at the end.
+    /// The next field's number and content; `None` at the end.
     fn field(&mut self) -> Result<Option<(u64, Wire<'a>)>, ProtobufError> {
         if self.0.is_empty() {
             return Ok(None);
@@ -284,7 +284,7 @@ fn map_entry(item: &Type, bytes: &[u8]) -> Result<(String, Value), ProtobufError
     Ok((key, found.unwrap_or_else(|| empty(item))))
 }
 
-/// Numbers that are pointers in Go, so that a zero was meant.
+/// Numbers that are pointers in Go, so zero is an explicit value.
 const MEANT_ZERO: [&str; 22] = [
     "replicas",
     "terminationGracePeriodSeconds",
@@ -310,7 +310,7 @@ const MEANT_ZERO: [&str; 22] = [
     "partition",
 ];
 
-/// Booleans that are pointers in Go, so that a false was meant.
+/// Booleans that are pointers in Go, so false is an explicit value.
 const MEANT_FALSE: [&str; 22] = [
     "automountServiceAccountToken",
     "enableServiceLinks",
@@ -336,8 +336,8 @@ const MEANT_FALSE: [&str; 22] = [
     "allowed",
 ];
 
-/// One value; none for what Go's JSON form would leave out. `field` is empty for
-/// items of lists and maps, which are never left out.
+/// One value; `None` for what Go's JSON form would leave out. `field` is empty for items of lists
+/// and maps, which are never left out.
 fn value(kind: &Type, content: Wire<'_>, field: &str) -> Result<Option<Value>, ProtobufError> {
     let item = field.is_empty();
     Ok(match (kind, content) {

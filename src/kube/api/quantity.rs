@@ -40,7 +40,7 @@ impl Quantity {
         }
     }
 
-    /// Parses a quantity; none if it does not match the grammar.
+    /// Parses a quantity; `None` if it does not match the grammar.
     pub fn parse(text: &str) -> Option<Quantity> {
         let (negative, digits) = match text.as_bytes().first()? {
             b'-' => (true, &text[1..]),

@@ -1,7 +1,6 @@
-//! The shape of every served kind, read once from k8s-openapi's schemas and kept
-//! small: no descriptions, only names and types. It decodes what clients send as
-//! the API server's decoder does (unknown fields found, nulls dropped, quantities
-//! put into canonical form) and tells the merge rules of list fields.
+//! Compact schemas (names and types only) of the served kinds, built once from k8s-openapi. They
+//! drive decoding as in the API server, which reports unknown fields, drops nulls and canonicalises
+//! quantities. They also provide the merge rules of list fields.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,7 +22,7 @@ pub enum Type {
     Text,
     /// Base64 bytes.
     Bytes,
-    /// A whole number of that many bits.
+    /// An integer with the given bit width.
     Integer(u8),
     /// A boolean.
     Boolean,
@@ -61,7 +60,7 @@ impl Struct {
     }
 }
 
-/// Why an object could not be decoded; the text is the one of the reference.
+/// Why an object couldn't be decoded, with Kubernetes' message.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct DecodeError(pub String);
@@ -235,7 +234,7 @@ fn decode_value(
     }
 }
 
-/// What Go has in the place of a null in a list or map.
+/// Go's zero value, which replaces a null in a list or map.
 fn zero(kind: &Type) -> Value {
     match kind {
         Type::Text | Type::Bytes => Value::from(""),

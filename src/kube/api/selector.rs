@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 
 use crate::object::{list, text};
 
-/// Why a selector could not be read.
+/// A selector syntax error.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct SelectorError(pub String);

@@ -1,9 +1,9 @@
-//! Requests for certificates (PKCS #10) and the certificates that answer them.
+//! Parses and signs certificate signing requests (PKCS #10).
 //!
 //! Reference: `pkg/controller/certificates/signer`, `authority/policies.go` and
-//! `pkg/apis/certificates/helpers.go` of Kubernetes 1.32. The certificate is written
-//! by hand, field for field: a request may name several organizations, one for each
-//! group of the user, and has any kind of key.
+//! `pkg/apis/certificates/helpers.go` of Kubernetes 1.32. The certificate is encoded by hand: a
+//! request may name several organizations, one for each group of the user, and may use any kind of
+//! key.
 
 mod described;
 
@@ -21,12 +21,12 @@ use crate::object::{condition, text};
 
 /// The signer of users' certificates.
 pub const API_CLIENT: &str = "kubernetes.io/kube-apiserver-client";
-/// The signer of the certificates that kubelets show to the API server.
+/// The signer of kubelets' client certificates.
 pub const KUBELET_CLIENT: &str = "kubernetes.io/kube-apiserver-client-kubelet";
-/// The signer of the certificates that kubelets serve with.
+/// The signer of kubelets' serving certificates.
 pub const KUBELET_SERVING: &str = "kubernetes.io/kubelet-serving";
 
-/// How far a request object has come, as lists and descriptions show it.
+/// A CertificateSigningRequest's condition, as shown by `get` and `describe`.
 #[must_use]
 pub fn state(object: &Value) -> String {
     let has = |kind: &str| condition(object, kind).is_some();
@@ -47,7 +47,7 @@ pub fn state(object: &Value) -> String {
     state
 }
 
-/// What a request asks for.
+/// A parsed certificate request.
 #[derive(Debug, Clone)]
 pub struct Request {
     /// The common name: the user.
@@ -58,7 +58,7 @@ pub struct Request {
     pub serial_number: String,
     subject: Vec<u8>,
     public_key: Vec<u8>,
-    /// Alternative names by tag, as bytes of their own encoding.
+    /// The subject alternative names, as tags and encoded bytes.
     names: Vec<(u8, Vec<u8>)>,
 }
 
@@ -71,7 +71,7 @@ impl Request {
     /// Reads a request's PEM text.
     ///
     /// # Errors
-    /// Why it is none, in Go's words where the reference has some.
+    /// The request is invalid. The message is Go's if there is one.
     pub fn parse(pem: &[u8]) -> Result<Self, String> {
         let wrong = || "PEM block type must be CERTIFICATE REQUEST".to_owned();
         let (_, block) = parse_x509_pem(pem).map_err(|_| wrong())?;
@@ -80,7 +80,7 @@ impl Request {
         }
         let (_, request) =
             X509CertificationRequest::from_der(&block.contents).map_err(|e| e.to_string())?;
-        // Of a kind of key that is not known here nothing can be said.
+        // Signatures with unknown key types can't be checked, and are let through.
         if let Err(X509Error::SignatureVerificationError) = request.verify_signature() {
             return Err(
                 "the request is not signed by its own key: verification failure".to_owned(),
@@ -128,11 +128,10 @@ impl Request {
         self.names.iter().any(|(t, _)| *t == tag)
     }
 
-    /// Whether a signer of the cluster's own signs the request; `Ok(false)` when the
-    /// signer is somebody else's.
+    /// Whether a built-in signer accepts the request; `Ok(false)` for an external signer.
     ///
     /// # Errors
-    /// What the signer objects to.
+    /// The request violates the signer's policy.
     pub fn accepted(&self, signer: &str, usages: &[&str]) -> Result<bool, String> {
         match signer {
             API_CLIENT => client_usages(usages)?,
@@ -194,7 +193,7 @@ fn client_usages(usages: &[&str]) -> Result<(), String> {
     }
 }
 
-/// A kubelet's certificate has its purpose and signs, and may encipher keys.
+/// A kubelet certificate requires `purpose` and digital signature, and may add key encipherment.
 fn exact_usages(usages: &[&str], purpose: &str) -> Result<(), String> {
     let fits = [purpose, "digital signature"]
         .iter()
@@ -214,25 +213,25 @@ fn exact_usages(usages: &[&str], purpose: &str) -> Result<(), String> {
 /// Why a request was not signed.
 #[derive(Debug, thiserror::Error)]
 pub enum SigningError {
-    /// The authority's certificate can't be read.
+    /// The CA certificate can't be parsed.
     #[error("invalid CA certificate: {0}")]
     Authority(String),
-    /// The authority's key can't be read or does not sign.
+    /// The CA key can't be parsed or used for signing.
     #[error("invalid CA key: {0}")]
     Key(#[from] rcgen::Error),
-    /// An algorithm that is not known here.
+    /// The key's algorithm isn't supported.
     #[error("the CA key's algorithm is not supported for signing")]
     Algorithm,
-    /// A usage or a time that no certificate can say.
+    /// A usage or time that can't be encoded in a certificate.
     #[error("{0}")]
     Content(String),
 }
 
-/// Signs a request: its subject, key and alternative names as they are, the usages of
-/// the request object. The certificate ends when the authority does, at the latest.
+/// Issues a certificate with the request's subject, key and SANs, and the given usages. It expires
+/// no later than the CA.
 ///
 /// # Errors
-/// The authority's files are no certificate and key; a usage that does not exist.
+/// The CA certificate or key is invalid, or a usage is unknown.
 pub fn issue(
     request: &Request,
     usages: &[&str],
@@ -378,7 +377,7 @@ fn extensions(
             .collect();
         out.extend(extension(37, false, &sequence(&named.concat())));
     }
-    // No authority: an empty sequence, the default.
+    // Not a CA: that is the default, so the sequence is empty.
     out.extend(extension(19, true, &sequence(&[])));
     let own = authority
         .extensions()

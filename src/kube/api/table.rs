@@ -171,7 +171,7 @@ fn age(object: &Value, now: i64) -> Value {
     crate::time::age(text(object, "metadata.creationTimestamp"), now).into()
 }
 
-/// `<none>` for an empty text.
+/// `<none>` for an empty string.
 fn or_none(text: &str) -> Value {
     json!(if text.is_empty() { "<none>" } else { text })
 }

@@ -1,6 +1,6 @@
-//! The patch that `kubectl apply` sends: what the new configuration says
-//! against the live object, plus deletions of what the last configuration said
-//! and the new one does not.
+//! The three-way patch that `kubectl apply` sends: the differences between the new configuration
+//! and the live object, plus deletions of fields that were dropped since the last applied
+//! configuration.
 //!
 //! Reference: `strategicpatch.CreateThreeWayMergePatch` and
 //! `jsonmergepatch.CreateThreeWayJSONMergePatch` of apimachinery 1.32.

@@ -1,4 +1,4 @@
-//! What every request shares: configuration, storage, caches, access control.
+//! State shared by all requests: configuration, storage, caches, access control.
 
 use std::collections::HashMap;
 use std::net::Ipv4Addr;
@@ -34,7 +34,7 @@ pub struct Settings {
     pub event_ttl: i64,
     /// `--kubelet-preferred-address-types`.
     pub address_types: Vec<String>,
-    /// Enabled admission plug-ins beyond those that are always on, minus the disabled.
+    /// The admission plugins that are disabled.
     pub disabled_admission: Vec<String>,
     /// `--service-account-max-token-expiration` in seconds; 0 is no limit.
     pub max_token_seconds: i64,
@@ -49,28 +49,28 @@ pub struct App {
     /// Storage.
     pub etcd: Etcd,
     caches: Arc<Caches>,
-    /// Who is asking.
+    /// Authenticates requests.
     pub authenticator: Authenticator,
-    /// Who may do what.
+    /// Authorizes requests.
     pub authorizer: Authorizer,
-    /// TLS towards kubelets.
+    /// The TLS configuration for connections to kubelets.
     pub kubelet_tls: Fresh<ClientConfig>,
     /// Whether the bootstrap objects are in place.
     pub bootstrapped: AtomicBool,
     /// Held while a cluster IP or node port is chosen and written.
     pub allocation: tokio::sync::Mutex<()>,
-    /// Raised when the server should end its connections.
+    /// Set when the server should close its connections.
     pub stopping: tokio::sync::watch::Sender<bool>,
 }
 
-/// The caches, made when they are first asked for.
+/// The watch caches, created on first use.
 pub struct Caches {
     etcd: Etcd,
     by_prefix: Mutex<HashMap<String, Arc<Cache>>>,
 }
 
 impl Caches {
-    /// No cache yet.
+    /// Creates an empty set of caches.
     pub fn new(etcd: Etcd) -> Arc<Caches> {
         Arc::new(Caches {
             etcd,
@@ -112,7 +112,7 @@ impl From<EtcdError> for Failure {
 }
 
 impl App {
-    /// Puts the parts together.
+    /// Assembles the server's state.
     pub fn new(
         settings: Settings,
         kinds: Kinds,
@@ -159,8 +159,7 @@ impl App {
         }
     }
 
-    /// The cache of a resource by its plural, brought up to date with etcd as far as
-    /// that is possible in short time.
+    /// A resource's cache, after briefly waiting for it to catch up with etcd.
     pub async fn fresh(&self, resource: &Resource) -> Result<Arc<Cache>, Failure> {
         let cache = self.cache(resource);
         cache.start();

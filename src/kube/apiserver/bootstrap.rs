@@ -1,8 +1,8 @@
-//! Objects that every cluster has from its first minute: namespaces, the Service
-//! `kubernetes`, RBAC's default roles, the system priority classes.
+//! The objects that every cluster starts with: namespaces, the Service `kubernetes`, RBAC's default
+//! roles, the system priority classes.
 //!
-//! Source: `plugin/pkg/auth/authorizer/rbac/bootstrappolicy/policy.go` and the post-start
-//! hooks of 1.32. Existing objects are left as they are, but for RBAC's.
+//! Source: `plugin/pkg/auth/authorizer/rbac/bootstrappolicy/policy.go` and the post-start hooks of
+//! 1.32. Existing objects are left as they are, except RBAC's.
 
 use std::sync::Arc;
 
@@ -120,14 +120,13 @@ async fn endpoints(app: &App) -> Result<(), EtcdError> {
         (&resources::ENDPOINT_SLICES, slice),
     ] {
         let key = resource.key("default", "kubernetes");
-        // Other servers of the cluster start at the same moment; who lost reads again.
+        // Other API servers may be starting too, so retry on conflict.
         while !add_to(app, resource, &key, &object, &address).await? {}
     }
     Ok(())
 }
 
-/// Brings `address` into the object at `key`, or makes `object` if there is none. False if
-/// another server has written meanwhile.
+/// Adds `address` to the object at `key`, or creates `object`. Returns false on a write conflict.
 async fn add_to(
     app: &App,
     resource: &Resource,

@@ -1,5 +1,5 @@
-//! The client of etcd: ranges, transactions, leases and watches over gRPC, with
-//! fail-over between the endpoints of `--etcd-servers`.
+//! The etcd client: ranges, transactions, leases and watches over gRPC, with fail-over between the
+//! endpoints of `--etcd-servers`.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -19,7 +19,7 @@ use wire::mvccpb::KeyValue;
 use crate::encryption::Encryption;
 use crate::fresh::Fresh;
 
-/// Why etcd did not do what was asked.
+/// Why an etcd request failed.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum EtcdError {
     /// No endpoint answered, or the cluster has no leader.
@@ -28,12 +28,12 @@ pub enum EtcdError {
     /// The revision asked for was compacted.
     #[error("etcdserver: mvcc: required revision has been compacted")]
     Compacted,
-    /// Anything else, in etcd's words.
+    /// Anything else, with etcd's wording.
     #[error("{0}")]
     Other(String),
 }
 
-/// What a conditional write came to.
+/// The result of a conditional write.
 #[derive(Debug)]
 pub enum Written {
     /// Done, at this revision.
@@ -68,7 +68,7 @@ pub struct Etcd {
     current: Arc<AtomicUsize>,
     lease: Arc<Mutex<Option<(i64, Instant)>>>,
     timeout: Duration,
-    /// How values are kept.
+    /// Encryption at rest.
     encryption: Arc<Encryption>,
 }
 
@@ -110,8 +110,8 @@ fn from_status(status: &tonic::Status, channel: &Channel) -> EtcdError {
 }
 
 impl Etcd {
-    /// Prepares connections to `servers` (URLs); nothing is sent yet. With a TLS
-    /// configuration, `https` endpoints use it as it is when they connect.
+    /// Prepares connections to `servers` (URLs); nothing is sent yet. `https` endpoints use the TLS
+    /// configuration that is current when they connect.
     pub fn new(servers: &[String], tls: Option<Fresh<ClientConfig>>) -> Result<Etcd, String> {
         let tls = tls.map(Arc::new);
         let mut targets = Vec::new();
@@ -156,16 +156,16 @@ impl Etcd {
         })
     }
 
-    /// The same cluster with values kept as told.
+    /// Enables encryption at rest.
     pub fn with_encryption(mut self, encryption: Encryption) -> Etcd {
         self.encryption = Arc::new(encryption);
         self
     }
 
-    /// What a stored pair means.
+    /// Decrypts a stored pair.
     ///
     /// # Errors
-    /// It was encrypted in a way that the configuration does not know.
+    /// No configured provider can decrypt it.
     pub fn open(&self, mut pair: KeyValue) -> Result<KeyValue, EtcdError> {
         if !pair.value.is_empty() {
             let key = String::from_utf8_lossy(&pair.key).into_owned();
@@ -177,7 +177,7 @@ impl Etcd {
         Ok(pair)
     }
 
-    /// Whether a key's value is kept in another way than it would be written now.
+    /// Whether a key's value needs re-encrypting with the current provider and key.
     pub async fn is_stale(&self, key: &str) -> Result<bool, EtcdError> {
         let request = pb::RangeRequest {
             key: bytes(key),
@@ -188,8 +188,7 @@ impl Etcd {
         Ok(pair.is_some_and(|pair| self.encryption.is_stale(key, &pair.value)))
     }
 
-    /// What is wrong with the connections to each endpoint that has trouble: its host
-    /// and port, and the error.
+    /// The address and last connection error of each failing endpoint.
     pub fn troubles(&self) -> Vec<(&str, String)> {
         let all = self.targets.iter();
         all.filter_map(|target| Some((target.address.as_str(), target.channel.grpc_error()?)))
@@ -200,7 +199,7 @@ impl Etcd {
         &self.targets[self.current.load(Ordering::Relaxed) % self.targets.len()]
     }
 
-    /// Turns to the next endpoint.
+    /// Fails over to the next endpoint.
     pub fn rotate(&self) {
         self.current.fetch_add(1, Ordering::Relaxed);
     }
@@ -318,7 +317,7 @@ impl Etcd {
         Ok(self.range(request).await?.revision)
     }
 
-    /// A read with a short patience, for health checks.
+    /// A read with a short timeout, for health checks.
     pub async fn probe(&self, within: Duration) -> Result<(), EtcdError> {
         let request = pb::RangeRequest {
             key: Bytes::from_static(b"/registry/health"),
@@ -465,7 +464,7 @@ impl Etcd {
     }
 }
 
-/// The request that asks etcd how far a watch has come.
+/// A watch progress request.
 pub fn progress_request() -> pb::WatchRequest {
     pb::WatchRequest {
         request_union: Some(pb::watch_request::RequestUnion::ProgressRequest(

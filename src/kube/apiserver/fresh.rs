@@ -1,8 +1,8 @@
-//! What is made of certificate files, made anew when one of them has changed: renewed
-//! certificates are used without a restart.
+//! Values derived from certificate files, reloaded when a file changes, so that renewed
+//! certificates take effect without a restart.
 //!
-//! The reference watches the files (`apiserver/pkg/server/dynamiccertificates`, 0.37); here they
-//! are looked at when somebody needs them, which is as quick and needs no task.
+//! The reference watches the files (`apiserver/pkg/server/dynamiccertificates`, 0.37); we check
+//! them on each use, which needs no background task.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use kube_api::klog;
 use parking_lot::Mutex;
 
-/// What tells that a file is another one than before; nothing while it is not there.
+/// File metadata used to detect changes; `None` if the file is missing.
 type Stamp = Option<(u64, i64, i64, u64)>;
 
 fn stamp(path: &Path) -> Stamp {
@@ -21,7 +21,7 @@ fn stamp(path: &Path) -> Stamp {
 
 type Make<T> = Box<dyn Fn() -> Result<T, String> + Send + Sync>;
 
-/// A value that is made of files.
+/// A value that is reloaded when its files change.
 pub struct Fresh<T> {
     files: Vec<PathBuf>,
     make: Make<T>,
@@ -29,7 +29,7 @@ pub struct Fresh<T> {
 }
 
 impl<T: Clone> Fresh<T> {
-    /// Makes the value for the first time. `files` are those whose change makes it again.
+    /// Loads the initial value. It is reloaded whenever one of `files` changes.
     pub fn new(
         files: Vec<PathBuf>,
         make: impl Fn() -> Result<T, String> + Send + Sync + 'static,
@@ -43,8 +43,8 @@ impl<T: Clone> Fresh<T> {
         })
     }
 
-    /// The value of the files as they are. While they are no good, as between the writes of a
-    /// certificate and its key, the last good one.
+    /// The current value. While the files are invalid, such as between writing a certificate and
+    /// its key, returns the last valid one.
     pub fn current(&self) -> T {
         let now: Vec<Stamp> = self.files.iter().map(|file| stamp(file)).collect();
         let mut made = self.made.lock();

@@ -54,8 +54,8 @@ impl Error {
     }
 }
 
-/// A failed answer as an error: the server's `Status`, or one made from the
-/// HTTP status as client-go does (`apimachinery/pkg/api/errors`).
+/// A failed response as an error: the server's `Status`, or one made from the HTTP status as
+/// client-go does (`apimachinery/pkg/api/errors`).
 pub(crate) fn failure(status: StatusCode, body: &[u8]) -> Error {
     if let Ok(value) = serde_json::from_slice::<Value>(body)
         && value["kind"] == "Status"

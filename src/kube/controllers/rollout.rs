@@ -17,16 +17,16 @@ pub fn resolve(value: &Value, total: i64, up: bool) -> i64 {
     }
 }
 
-/// How many Pods may be too many and how many may be missing.
+/// `maxSurge` and `maxUnavailable` as Pod counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
-    /// Above the wanted number.
+    /// Pods allowed above the desired count.
     pub surge: i64,
-    /// Below the wanted number.
+    /// Pods that may be unavailable.
     pub unavailable: i64,
 }
 
-/// The limits of a Deployment; a Recreate has none of either.
+/// A Deployment's limits. Both are zero for the Recreate strategy.
 pub fn limits(deployment: &Value) -> Limits {
     if at(deployment, "spec.strategy.type") == "Recreate" {
         return Limits {
@@ -39,7 +39,7 @@ pub fn limits(deployment: &Value) -> Limits {
     let surge = resolve(at(rolling, "maxSurge"), replicas, true);
     let mut unavailable = resolve(at(rolling, "maxUnavailable"), replicas, false);
     if surge == 0 && unavailable == 0 {
-        // Without either nothing would ever move.
+        // If both were zero, the rollout could never progress.
         unavailable = 1;
     }
     Limits {

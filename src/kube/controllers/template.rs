@@ -1,4 +1,4 @@
-//! Pod templates: their hash, their Pods.
+//! Hashes Pod templates and creates Pods from them.
 
 use kube_api::object::{self, at, set};
 use serde_json::{Value, json};
@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 /// The label that tells the ReplicaSets of a Deployment apart.
 pub const HASH_LABEL: &str = "pod-template-hash";
 
-/// A short hash of a value in the alphabet of generated names (FNV-1a, 32 bits, as
-/// the reference hashes a dump of the Go structure; the digits differ from its).
+/// A short 32-bit FNV-1a hash in the alphabet of generated names. Kubernetes hashes a dump of the
+/// Go struct, so its values differ.
 pub fn hash(value: &Value, salt: i64) -> String {
     const ALPHABET: &[u8] = b"bcdfghjklmnpqrstvwxz2456789";
     let mut hash: u32 = 0x811c_9dc5;

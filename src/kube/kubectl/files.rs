@@ -7,20 +7,20 @@ use serde_json::Value;
 use std::io::{Read as _, Write as _};
 use std::path::{Path, PathBuf};
 
-/// The kubeconfig files in force.
+/// The loaded kubeconfig files.
 pub struct Kubeconfig {
     /// Where changes are written, and every file that was looked for.
     pub paths: Vec<PathBuf>,
     /// Each file's own content, as far as it exists.
     pub files: Vec<(PathBuf, Value)>,
-    /// All of them together.
+    /// The merged configuration.
     pub merged: Value,
 }
 
 /// Loads `--kubeconfig`, the files of `$KUBECONFIG`, or `~/.kube/config`.
 ///
 /// # Errors
-/// One is no kubeconfig, or the file of `--kubeconfig` is not there, unless it may be made.
+/// A file is invalid, or the `--kubeconfig` file is missing and `may_be_made` is false.
 pub fn load_kubeconfig(flags: &Flags, may_be_made: bool) -> Outcome<Kubeconfig> {
     let explicit = flags.text("kubeconfig");
     let paths: Vec<PathBuf> = if !explicit.is_empty() {
@@ -72,10 +72,10 @@ pub fn load_kubeconfig(flags: &Flags, may_be_made: bool) -> Outcome<Kubeconfig> 
     })
 }
 
-/// Writes the whole file anew and only then in the place of the old one; 0600 if it is new.
+/// Replaces a file atomically. A new file gets mode 0600.
 ///
 /// # Errors
-/// The folder or the file can't be made.
+/// The directory or file can't be created.
 pub fn write_whole(path: &Path, content: &[u8]) -> Outcome {
     let directory = path
         .parent()

@@ -1,4 +1,4 @@
-//! What keeps a Pod from any node: a claim that is not there, or is on its way out.
+//! Holds back Pods whose claims are missing or being deleted.
 //! (`pkg/scheduler/framework/plugins/volumebinding`, 1.37.)
 
 use std::sync::Arc;
@@ -6,8 +6,8 @@ use std::sync::Arc;
 use kube_api::object::{self, list, text};
 use serde_json::Value;
 
-/// Why the Pod has to wait, whatever node it might get; none if its claims are there. `claim`
-/// finds one by namespace and name, with a slash between them.
+/// Why the Pod's claims make it unschedulable, if they do. `claim` looks one up by
+/// `namespace/name`.
 pub fn trouble(pod: &Value, claim: impl Fn(&str) -> Option<Arc<Value>>) -> Option<String> {
     let volumes = list(pod, "spec.volumes").iter();
     let mut names = volumes.map(|volume| text(volume, "persistentVolumeClaim.claimName"));

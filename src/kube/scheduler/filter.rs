@@ -1,5 +1,5 @@
-//! Which nodes a Pod fits, which of them is best, and why none is. No IO.
-//! Source of the texts: `pkg/scheduler/framework/plugins` (1.32).
+//! Filters and scores nodes for a Pod, without IO. Source of the messages:
+//! `pkg/scheduler/framework/plugins` (1.32).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -107,7 +107,7 @@ fn pod_affinity(
     }
     for term in terms("podAffinity") {
         let selector = LabelSelector::from_object(at(&term, "labelSelector"));
-        // The first of a group that wants to be together may go anywhere.
+        // The first Pod of a group with affinity to itself may go anywhere.
         let first = selector.matches(at(pod, "metadata.labels"))
             && !placed
                 .iter()
@@ -119,8 +119,8 @@ fn pod_affinity(
     None
 }
 
-/// Why a Pod can't go to a node (several reasons only for resources), and whether
-/// making room could help.
+/// Why a Pod can't go to a node (several reasons only for resources), and whether preemption could
+/// help.
 fn refuse(
     pod: &Value,
     node: &Value,
@@ -164,7 +164,7 @@ fn refuse(
     pod_affinity(pod, node, nodes, placed).map(|why| (vec![why.to_string()], why.contains("anti")))
 }
 
-/// The best node, or the sentence of the `FailedScheduling` event.
+/// The best node, or the message of the `FailedScheduling` event.
 pub fn choose(
     pod: &Value,
     nodes: &[Arc<Value>],
@@ -221,7 +221,7 @@ pub fn choose(
     ))
 }
 
-/// More is better: free resources, few Pods of the same owner, few Pods at all.
+/// Scores a node. Free resources, fewer Pods of the same owner and fewer Pods overall score higher.
 fn score(pod: &Value, node: &Value, placed: &[(Arc<Value>, String)]) -> i64 {
     let name = object::name(node);
     let (used, count) = used(placed, name);

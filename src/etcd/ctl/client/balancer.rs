@@ -18,7 +18,7 @@ use crate::exit::Exit;
 /// grpc-go's limit for one connection attempt (`minConnectTimeout`).
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// grpc-go does not ping more often.
+/// grpc-go's minimum ping interval.
 const MIN_PING_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Pause after the first failed attempt; grows to [`MAX_PAUSE`].

@@ -144,7 +144,7 @@ mod tests {
         (&[("a", "c")], ("b", "\0"), false),
         (&[("\0", "\0")], ("\0", "\0"), true),
         (&[("a", "c"), ("b", "\0")], ("a", "\0"), true),
-        // A range that holds nothing is looked at all the same.
+        // An empty range is still checked.
         (&[("b", "\0")], ("z", "a"), true),
         (&[("b", "c")], ("z", "a"), false),
     ];

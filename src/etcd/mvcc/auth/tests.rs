@@ -289,7 +289,7 @@ fn a_transaction_needs_what_both_branches_need() {
             txn("a", vec![Op::RequestDeleteRange(delete("a", "d"))], vec![]),
             "PermissionDenied",
         ),
-        // As 3.5.16: nothing within a transaction within is looked at.
+        // As in 3.5.16, nested transactions aren't checked.
         (
             txn(
                 "a",

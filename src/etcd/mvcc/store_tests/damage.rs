@@ -67,7 +67,7 @@ proptest! {
         key in prop::collection::vec(any::<u8>(), 1..30),
         value in prop::collection::vec(any::<u8>(), 0..60),
     ) {
-        // Whether it is taken or refused, it is said.
+        // It may be accepted or rejected, but must not panic.
         let _ = open_with(bucket::ALL[place], &key, &value);
     }
 }

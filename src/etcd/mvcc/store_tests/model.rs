@@ -33,7 +33,7 @@ fn step() -> impl Strategy<Value = Step> {
 
 type World = BTreeMap<String, (String, i64, i64, i64)>;
 
-/// All versions of the world, from revision 1 on.
+/// The keyspace at every revision, starting at 1.
 struct Model {
     worlds: Vec<World>,
     compacted: i64,

@@ -148,7 +148,7 @@ fn transactions_within_transactions() {
             ),
             done(2 + 2, 1, 2, 1, 2),
         ),
-        // Nothing of it is done, but what was compared.
+        // Only the compare runs.
         (
             txn(vec![exists("a", true)], vec![set("a"), future], vec![]),
             done(1, 0, 0, 0, 0),

@@ -67,7 +67,7 @@ impl NodeView {
     }
 }
 
-/// A change, or the answer to a read.
+/// A change, or the response to a read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Event {

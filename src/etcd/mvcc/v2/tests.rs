@@ -392,8 +392,7 @@ proptest! {
         prop_assert_eq!(&whole.expiring, &other.expiring);
     }
 
-    /// Everything that expires is known to, and nothing else; every change counts once
-    /// and is in the history.
+    /// The expiry index is exact, and every change increments the index once and is in the history.
     #[test]
     fn the_books_are_kept(ops in proptest::collection::vec(op(), 1..60)) {
         let mut store = Store::default();

@@ -27,8 +27,7 @@ pub trait Wake: Send + Sync {
 /// A response for one of a stream's watches.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WatchEvents {
-    /// The watch; -1 for all watches of the stream (the answer to a progress
-    /// request).
+    /// The watch; -1 for all watches of the stream (the response to a progress request).
     pub watch_id: i64,
     /// The events in order; empty for progress and compaction.
     pub events: Vec<mvccpb::Event>,

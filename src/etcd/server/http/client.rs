@@ -83,7 +83,7 @@ fn worded(mut response: Response) -> Response {
 }
 
 impl ClientHandler {
-    /// Answers one request.
+    /// Handles one request.
     pub async fn handle(self: Arc<Self>, request: Request) -> Response {
         if is_grpc(&request) {
             return match &self.grpc {

@@ -30,7 +30,7 @@ pub struct PeerHandler {
 }
 
 impl PeerHandler {
-    /// Answers one request that is not gRPC.
+    /// Handles one request that is not gRPC.
     pub async fn handle(self, request: Request) -> Response {
         let path = request.uri().path().to_owned();
         if path == "/raft" || path.starts_with("/raft/") {

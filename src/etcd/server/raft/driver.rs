@@ -176,7 +176,7 @@ impl Driver {
                 self.node.report_snapshot(id, status);
             }
             Event::Ticks(count) => (0..count).for_each(|_| self.tick()),
-            // Whoever asked may have gone away.
+            // The caller may be gone.
             Event::Status { reply } => drop(reply.send(self.status())),
         }
     }
@@ -272,7 +272,7 @@ impl Driver {
                 self.retry();
             }
             Done::Change { change, reply } => {
-                // The apply thread waits for the answer.
+                // The apply thread waits for the response.
                 let _ = reply.send(self.apply_change(&change));
             }
             Done::SnapshotSaved(metadata) => {

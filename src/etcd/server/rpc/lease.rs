@@ -67,7 +67,7 @@ impl Lease for Context {
                 ended = context.keep_alive(&mut requests, &answers) => ended,
             };
             if let Err(error) = ended {
-                // The client may have gone.
+                // The client may have disconnected.
                 let _ = answers.send(Err(error)).await;
             }
         });

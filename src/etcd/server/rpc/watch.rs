@@ -91,7 +91,7 @@ struct Session {
     fragment: HashSet<i64>,
 }
 
-/// The client has gone.
+/// The client disconnected.
 struct Gone;
 
 enum Next {
@@ -136,7 +136,7 @@ impl Session {
                     Ok(())
                 }
                 Next::End(error) => {
-                    // The client may have gone.
+                    // The client may have disconnected.
                     let _ = self.responses.send(Err(error)).await;
                     return;
                 }
@@ -262,7 +262,7 @@ impl Session {
         let taken = match self.watches.take(TAKE) {
             Ok(taken) => taken,
             Err(error) => {
-                // The client may have gone.
+                // The client may have disconnected.
                 let _ = self.responses.send(Err(status(&error.into()))).await;
                 return Err(Gone);
             }

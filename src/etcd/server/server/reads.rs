@@ -49,7 +49,7 @@ impl Reads {
                 measures().failed_reads.inc();
             }
             for waiting in batch {
-                // Whoever asked may have gone away.
+                // The caller may be gone.
                 let _ = waiting.send(result.clone());
             }
         }

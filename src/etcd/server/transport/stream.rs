@@ -37,10 +37,10 @@ const BATCH_BYTES: usize = 256 * 1024;
 /// Pause between two attempts to dial.
 const DIAL_PAUSE: Duration = Duration::from_millis(100);
 
-/// Where an accepted stream's bytes go: the body of the answer.
+/// Where an accepted stream's bytes go: the body of the response.
 pub(super) type Outgoing = mpsc::Sender<Result<Bytes, Infallible>>;
 
-/// The body of a stream's answer, and the end that feeds it.
+/// The body of a stream's response, and the end that feeds it.
 pub(super) fn outgoing() -> (Outgoing, Body) {
     let (sender, receiver) = mpsc::channel(8);
     (sender, Body::from_stream(ReceiverStream::new(receiver)))
@@ -93,7 +93,7 @@ impl StreamWriter {
         self.working.load(Ordering::Acquire)
     }
 
-    /// Queues a message; gives it back if there is no room.
+    /// Queues a message; returns it back if there is no room.
     pub(super) fn send(&self, message: Message) -> Option<Message> {
         match self.messages.try_send(message) {
             Ok(()) => None,

@@ -20,8 +20,8 @@ pub(crate) fn flow_schema(object: &mut Value) {
     set_default(object, "spec.matchingPrecedence", json!(1000));
 }
 
-/// What a claim is filled from is said twice; the older field, alone, holds only claims
-/// and snapshots, and loses anything else.
+/// Keeps a claim's `dataSource` and `dataSourceRef` in sync. On its own, the older `dataSource` is
+/// dropped unless it refers to a claim or snapshot.
 pub(super) fn data_source(claim: &mut Value) {
     const FIELDS: [&str; 2] = ["spec.dataSource", "spec.dataSourceRef"];
     let [old, new] = FIELDS.map(|field| at(claim, field).clone());

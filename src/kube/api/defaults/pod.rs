@@ -59,7 +59,7 @@ fn pod_spec(spec: &mut Value) {
     }
 }
 
-/// A Pod (not a template) in the network of its node has its ports there.
+/// In a `hostNetwork` Pod (but not a template), host ports default to the container ports.
 fn host_ports(spec: &mut Value) {
     if !crate::object::flag(spec, "hostNetwork") {
         return;
@@ -74,7 +74,7 @@ fn host_ports(spec: &mut Value) {
     }
 }
 
-/// A Pod (not a template) requests what it limits and names no request for.
+/// In a Pod (but not a template), missing requests default to the limits.
 fn requests(spec: &mut Value) {
     for group in ["containers", "initContainers"] {
         for container in items(spec, group) {

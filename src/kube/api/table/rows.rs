@@ -1,4 +1,4 @@
-//! The rows of the other kinds.
+//! Table rows for all kinds except Pods and autoscalers.
 
 use serde_json::{Value, json};
 

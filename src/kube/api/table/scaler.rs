@@ -1,4 +1,4 @@
-//! The row of an autoscaler, whose TARGETS column has what is measured and what is aimed at.
+//! An autoscaler's table row, whose TARGETS column shows current and target values.
 
 use serde_json::{Value, json};
 

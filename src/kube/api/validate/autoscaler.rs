@@ -1,4 +1,4 @@
-//! HorizontalPodAutoscalers. (`pkg/apis/autoscaling/validation`, 1.37.)
+//! Validation of HorizontalPodAutoscalers. (`pkg/apis/autoscaling/validation`, 1.37.)
 
 use super::field::{Field, same};
 use super::{dns_label, path_segment};

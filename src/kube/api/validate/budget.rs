@@ -1,4 +1,4 @@
-//! PodDisruptionBudgets. (`pkg/apis/policy/validation`, 1.37.)
+//! Validation of PodDisruptionBudgets. (`pkg/apis/policy/validation`, 1.37.)
 
 use super::field::Field;
 use super::format::{NO_PERCENT, percent};
@@ -22,7 +22,7 @@ pub(crate) fn budget(budget: &Field<'_>) {
         .one_of(&["AlwaysAllow", "IfHealthyBudget"]);
 }
 
-/// A number that is not negative, or a share of at most 100%.
+/// A non-negative number, or a percentage of at most 100%.
 fn count_or_percent(limit: &Field<'_>) {
     limit.at_least(0);
     if !limit.value.is_string() {

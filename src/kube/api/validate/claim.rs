@@ -1,4 +1,4 @@
-//! PersistentVolumeClaims. (`pkg/apis/core/validation`, 1.37.)
+//! Validation of PersistentVolumeClaims. (`pkg/apis/core/validation`, 1.37.)
 
 use serde_json::Value;
 
@@ -61,7 +61,7 @@ fn data_source(source: &Field<'_>) {
     }
 }
 
-/// A claim may get its volume and its class once; bound, it may ask for more.
+/// A claim's volume and class can be set once, and a bound claim can be expanded.
 fn changes(claim: &Field<'_>, old: &Value) {
     let size = |claim: &Value, path: &str| quantity(at(claim, path));
     let (mut before, mut after) = (at(old, "spec").clone(), at(claim.value, "spec").clone());

@@ -1,10 +1,11 @@
-//! PriorityClasses and RuntimeClasses. (`pkg/apis/{scheduling,node}/validation`, 1.37.)
+//! Validation of PriorityClasses and RuntimeClasses. (`pkg/apis/{scheduling,node}/validation`,
+//! 1.37.)
 
 use super::field::{Field, same};
 use super::scheduling::tolerations;
 use super::{dns_label, internal};
 
-/// The classes of Kubernetes itself.
+/// The built-in priority classes.
 const SYSTEM: [(&str, i64); 2] = [
     ("system-node-critical", 2_000_001_000),
     ("system-cluster-critical", 2_000_000_000),

@@ -1,4 +1,4 @@
-//! ConfigMaps and Secrets. (`pkg/apis/core/validation`, 1.37.)
+//! Validation of ConfigMaps and Secrets. (`pkg/apis/core/validation`, 1.37.)
 
 use base64::Engine as _;
 use serde_json::Value;
@@ -7,7 +7,7 @@ use super::field::Field;
 use super::names::config_key;
 use crate::object::{annotation, at, flag};
 
-/// What all values may be together, in bytes.
+/// Maximum total size of the values, in bytes.
 const MOST: usize = 1024 * 1024;
 
 /// A ConfigMap.
@@ -48,7 +48,7 @@ pub(crate) fn secret(secret: &Field<'_>) {
     kind(secret);
 }
 
-/// `immutable: true` can be neither taken back nor worked around.
+/// With `immutable: true`, neither the data nor the flag itself can change.
 fn frozen(object: &Field<'_>, fields: &[&str]) {
     const WHY: &str = "field is immutable when `immutable` is set";
     if !object.old.is_some_and(|old| flag(old, "immutable")) {
@@ -70,7 +70,7 @@ fn bytes(value: &Value) -> Vec<u8> {
     decoded.unwrap_or_default()
 }
 
-/// What the type of a Secret demands.
+/// Checks the keys that a Secret's type requires.
 fn kind(secret: &Field<'_>) {
     let data = at(secret.value, "data");
     let field = |key: &str| secret.at(&format!("data[{key}]"));
@@ -122,7 +122,7 @@ fn json(field: &Field<'_>, value: Option<&Value>) {
     }
 }
 
-/// Why bytes are no JSON object, as Go says it; nothing if they are one.
+/// Go's error if the bytes aren't a JSON object; `None` if they are.
 fn no_object(bytes: &[u8]) -> Option<String> {
     let why = match serde_json::from_slice::<Value>(bytes) {
         Ok(Value::Object(_) | Value::Null) => return None,

@@ -1,4 +1,4 @@
-//! Endpoints and EndpointSlices. (`pkg/apis/{core,discovery}/validation`, 1.37.)
+//! Validation of Endpoints and EndpointSlices. (`pkg/apis/{core,discovery}/validation`, 1.37.)
 
 use super::address::{ip, reachable};
 use super::field::Field;
@@ -6,7 +6,7 @@ use super::{dns_label, dns_subdomain, label_value, qualified_name};
 
 const PROTOCOLS: [&str; 3] = ["SCTP", "TCP", "UDP"];
 
-/// Endpoints. What was taken once is not refused later.
+/// Checks Endpoints. Values that were accepted before stay valid.
 pub(crate) fn endpoints(endpoints: &Field<'_>) {
     if endpoints.old.is_some() && !endpoints.at("subsets").changed() {
         return;

@@ -1,4 +1,4 @@
-//! Events and Leases. (`pkg/apis/{core,coordination}/validation`, 1.37.)
+//! Validation of Events and Leases. (`pkg/apis/{core,coordination}/validation`, 1.37.)
 
 use super::field::Field;
 use super::qualified_name;

@@ -1,7 +1,7 @@
-//! One field of the object under check, so that a rule is a line.
+//! A cursor into the object being validated, which lets most rules fit on one line.
 //!
-//! A rule says nothing of a field that is all right. Some rules are declared in the
-//! API's schema since 1.36: their errors come after those of the written ones.
+//! Since 1.36, some rules are declared in the API schema. Their errors come after those of the
+//! handwritten rules.
 
 use std::cell::RefCell;
 
@@ -17,8 +17,8 @@ struct Found {
     declared: RefCell<Vec<FieldError>>,
 }
 
-/// Runs `rules` on the whole object and adds what they find to `errors`. `old` is the
-/// stored object on update. What is found twice is said once.
+/// Runs `rules` on the whole object and adds what they find to `errors`. `old` is the stored object
+/// on update. Duplicate errors are dropped.
 pub(super) fn check(
     object: &Value,
     old: Option<&Value>,
@@ -56,7 +56,7 @@ pub(crate) struct Field<'a> {
     declared: bool,
 }
 
-/// Looking around.
+/// Navigation.
 impl<'a> Field<'a> {
     /// The field below this one; `path` may have several steps.
     pub(super) fn at(&self, path: &str) -> Field<'a> {
@@ -82,8 +82,8 @@ impl<'a> Field<'a> {
             .collect()
     }
 
-    /// The same value, spoken of by another path: the reference has some that are
-    /// not where the field is.
+    /// The same value, reported under another path. Some upstream errors don't use the field's real
+    /// path.
     pub(super) fn called(&self, path: &str) -> Field<'a> {
         Field {
             path: path.to_string(),
@@ -91,7 +91,7 @@ impl<'a> Field<'a> {
         }
     }
 
-    /// Another value, spoken of by the path of this one.
+    /// Another value, reported under this field's path.
     pub(super) fn of(&self, value: &'a Value) -> Field<'a> {
         Field {
             value,
@@ -122,12 +122,12 @@ impl<'a> Field<'a> {
         }
     }
 
-    /// Whether anything is there, be it empty.
+    /// Whether the field is present, even if empty.
     pub(super) fn is_set(&self) -> bool {
         !self.value.is_null()
     }
 
-    /// Whether nothing is there, or an empty text, list or map.
+    /// Whether the field is missing, or an empty string, list or map.
     pub(super) fn is_empty(&self) -> bool {
         empty(self.value)
     }
@@ -158,7 +158,7 @@ impl<'a> Field<'a> {
     }
 }
 
-/// Saying what is wrong.
+/// Error reporting.
 impl Field<'_> {
     fn add(&self, error: FieldError) {
         let list = if self.declared {
@@ -177,50 +177,50 @@ impl Field<'_> {
         });
     }
 
-    /// The value can't be. A missing one is shown as an empty text.
+    /// Reports an invalid value. A missing one is shown as an empty string.
     pub(super) fn invalid(&self, detail: &str) {
         let none = Value::from("");
         self.invalid_as(if self.is_set() { self.value } else { &none }, detail);
     }
 
-    /// The value can't be; `value` is shown.
+    /// Reports an invalid value, showing `value`.
     pub(super) fn invalid_as(&self, value: &Value, detail: &str) {
         self.add(FieldError::invalid(self.path.as_str(), value, detail));
     }
 
-    /// The value can't be; `shown` is how the reference prints it.
+    /// Reports an invalid value, already formatted as `shown`.
     pub(super) fn invalid_text(&self, shown: &str, detail: &str) {
         self.add_text("FieldValueInvalid", join(["Invalid value", shown, detail]));
     }
 
-    /// There are more than `most` bytes.
+    /// Reports a value longer than `most` bytes.
     pub(super) fn too_long(&self, most: usize) {
         let message = format!("Too long: may not be more than {most} bytes");
         self.add_text("FieldValueTooLong", message);
     }
 
-    /// The value is missing.
+    /// Reports a missing value.
     pub(super) fn missing(&self, detail: &str) {
         self.add(FieldError::required(self.path.as_str(), detail));
     }
 
-    /// The field may not be there, or not change.
+    /// Reports a field that must not be set or changed.
     pub(super) fn forbidden(&self, detail: &str) {
         self.add_text("FieldValueForbidden", join(["Forbidden", "", detail]));
     }
 
-    /// The value names something that is not there.
+    /// Reports a reference to something that doesn't exist.
     pub(super) fn not_found(&self, detail: &str) {
         let value = shown(self.value);
         self.add_text("FieldValueNotFound", join(["Not found", &value, detail]));
     }
 
-    /// The value was there before.
+    /// Reports a duplicate value.
     pub(super) fn duplicate(&self) {
         self.add(FieldError::duplicate(self.path.as_str(), self.value));
     }
 
-    /// The value was there before; `shown` is how the reference prints it.
+    /// Reports a duplicate value, already formatted as `shown`.
     pub(super) fn duplicate_text(&self, shown: &str, detail: &str) {
         self.add_text(
             "FieldValueDuplicate",
@@ -228,7 +228,7 @@ impl Field<'_> {
         );
     }
 
-    /// The value is none of `allowed`. A missing one is shown as an empty text.
+    /// Reports a value that isn't in `allowed`. A missing one is shown as an empty string.
     pub(super) fn unsupported(&self, allowed: &[&str]) {
         match self.value {
             Value::Null => self.unsupported_text("\"\"", allowed),
@@ -236,7 +236,7 @@ impl Field<'_> {
         }
     }
 
-    /// The value is none of `allowed`; `value` is how the reference prints it.
+    /// Reports a preformatted `value` that isn't in `allowed`.
     pub(super) fn unsupported_text(&self, value: &str, allowed: &[&str]) {
         let allowed: Vec<String> = allowed.iter().map(|word| format!("{word:?}")).collect();
         self.add_text(
@@ -251,7 +251,7 @@ impl Field<'_> {
 
 /// Rules.
 impl Field<'_> {
-    /// It must have a value. Returns whether it has.
+    /// Requires a value, and returns whether there is one.
     pub(super) fn required(&self, detail: &str) -> bool {
         if self.is_empty() {
             self.missing(detail);
@@ -266,14 +266,14 @@ impl Field<'_> {
         }
     }
 
-    /// It must be one of `allowed`; a missing one counts as an empty text.
+    /// It must be one of `allowed`; a missing one counts as an empty string.
     pub(super) fn must_be(&self, allowed: &[&str]) {
         if !allowed.contains(&self.text()) {
             self.unsupported(allowed);
         }
     }
 
-    /// The text must satisfy `format`, which returns what is wrong with one.
+    /// Reports each problem that `format` finds in the string.
     pub(super) fn format<P: IntoIterator<Item = String>>(&self, format: impl Fn(&str) -> P) {
         for problem in format(self.text()) {
             self.invalid(&problem);
@@ -316,7 +316,7 @@ impl Field<'_> {
         }
     }
 
-    /// A list must not have more than `most` items. Returns whether that is so.
+    /// Allows at most `most` items, and returns whether the list complies.
     pub(super) fn at_most_items(&self, most: usize) -> bool {
         let count = self.value.as_array().map_or(0, Vec::len);
         if count > most {
@@ -326,7 +326,7 @@ impl Field<'_> {
         count <= most
     }
 
-    /// An update must leave it as it was.
+    /// Forbids changes on update.
     pub(super) fn immutable(&self) {
         if self.changed() {
             const WHY: &str = "field is immutable";
@@ -339,7 +339,7 @@ impl Field<'_> {
         }
     }
 
-    /// By the schema, it must have a value and keep it.
+    /// The declarative rules "required" and "immutable".
     pub(super) fn fixed(&self) {
         if !self.changed() {
             self.declared().required("");
@@ -380,7 +380,7 @@ impl Field<'_> {
     }
 }
 
-/// The parts of a message that there are.
+/// Joins the non-empty parts of a message.
 fn join(parts: [&str; 3]) -> String {
     let parts = parts.into_iter().filter(|part| !part.is_empty());
     parts.collect::<Vec<_>>().join(": ")
@@ -400,7 +400,7 @@ fn empty(value: &Value) -> bool {
     }
 }
 
-/// Whether two values mean the same: what is empty is as good as missing.
+/// Semantic equality, in which empty and missing values are equal.
 pub(super) fn same(old: &Value, new: &Value) -> bool {
     match (old, new) {
         (Value::Object(a), Value::Object(b)) => {

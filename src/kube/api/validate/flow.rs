@@ -1,5 +1,5 @@
-//! FlowSchemas and PriorityLevelConfigurations.
-//! (`pkg/apis/flowcontrol/validation`, 1.37.)
+//! Validation of FlowSchemas and PriorityLevelConfigurations. (`pkg/apis/flowcontrol/validation`,
+//! 1.37.)
 
 use super::field::Field;
 use super::{dns_label, dns_subdomain};
@@ -90,7 +90,7 @@ fn subject(subject: &Field<'_>) {
     }
 }
 
-/// A list in which `*` stands alone. Returns whether it holds names.
+/// Checks a list in which `*` must be the only item. Returns whether it lists specific names.
 fn names(list: &Field<'_>, missing: &str, others: &str) -> bool {
     let items = list.value.as_array().map_or(&[][..], Vec::as_slice);
     let any = items.iter().any(|item| item == "*");

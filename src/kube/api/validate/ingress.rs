@@ -1,4 +1,4 @@
-//! Ingresses and their classes. (`pkg/apis/networking/validation`, 1.37.)
+//! Validation of Ingresses and their classes. (`pkg/apis/networking/validation`, 1.37.)
 
 use core::net::IpAddr;
 

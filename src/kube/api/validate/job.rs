@@ -1,4 +1,4 @@
-//! Jobs and CronJobs. (`pkg/apis/batch/validation`, 1.37.)
+//! Validation of Jobs and CronJobs. (`pkg/apis/batch/validation`, 1.37.)
 
 use std::collections::HashSet;
 
@@ -249,7 +249,7 @@ fn success_policy(spec: &Field<'_>) {
     }
 }
 
-/// What may not change in a Job.
+/// Checks a Job's immutable fields.
 fn changes(spec: &Field<'_>, old: &Value) {
     let completions = spec.at("completions");
     if spec.text_at("completionMode") != "Indexed" {
@@ -261,7 +261,7 @@ fn changes(spec: &Field<'_>, old: &Value) {
     let template = spec.at("template");
     let mut before = at(old, "spec.template").clone();
     if flag(old, "spec.suspend") && at(old, "status.startTime").is_null() {
-        // Before it starts, a suspended Job may get other nodes.
+        // A suspended Job's scheduling constraints may change before it starts.
         for field in [
             "metadata.labels",
             "metadata.annotations",

@@ -1,4 +1,4 @@
-//! Metadata that every kind has.
+//! Validation of object metadata.
 
 use serde_json::Value;
 
@@ -6,7 +6,7 @@ use super::field::Field;
 use super::{NameFormat, qualified_name};
 use crate::object::flag;
 
-/// What annotations may be in all, in bytes.
+/// Maximum total size of the annotations, in bytes.
 const ANNOTATIONS: usize = 256 * 1024;
 
 /// Checks an object's metadata. The name may be empty only with `generateName`.
@@ -21,7 +21,7 @@ pub(super) fn metadata(name_format: NameFormat, object: &Field<'_>) {
     finalizers(&meta);
 }
 
-/// Checks a map of annotations: their keys in any case, their size in all.
+/// Checks annotation keys (case-insensitively) and the total size.
 pub(super) fn annotations(annotations: &Field<'_>) {
     let mut size = 0;
     for (key, value) in annotations.value.as_object().into_iter().flatten() {

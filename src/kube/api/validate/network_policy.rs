@@ -1,4 +1,4 @@
-//! NetworkPolicies. (`pkg/apis/networking/validation`, 1.37.)
+//! Validation of NetworkPolicies. (`pkg/apis/networking/validation`, 1.37.)
 
 use serde_json::Value;
 
@@ -30,7 +30,7 @@ pub(crate) fn policy(policy: &Field<'_>) {
     types.iter().for_each(|kind| kind.must_be(&TYPES));
 }
 
-/// All blocks of a stored policy: what was taken once is not refused later.
+/// The CIDR blocks of a stored policy, which stay valid on update.
 fn blocks(spec: &Value) -> Vec<&str> {
     let rules = ["ingress", "egress"].iter().flat_map(|r| list(spec, r));
     let peers = rules.flat_map(|rule| list(rule, "from").iter().chain(list(rule, "to")));

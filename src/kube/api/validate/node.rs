@@ -1,4 +1,4 @@
-//! Nodes. (`pkg/apis/core/validation`, 1.37.)
+//! Validation of Nodes. (`pkg/apis/core/validation`, 1.37.)
 
 use super::address::cidr;
 use super::field::Field;

@@ -1,4 +1,4 @@
-//! PersistentVolumes. (`pkg/apis/core/validation`, 1.37.)
+//! Validation of PersistentVolumes. (`pkg/apis/core/validation`, 1.37.)
 
 use super::field::Field;
 use super::names::no_backsteps;
@@ -7,7 +7,7 @@ use super::volume::host_path;
 use super::{dns_label, dns_subdomain, internal};
 use crate::object::{at, remove};
 
-/// What a volume can be made of, in the order of the reference, and what each must say.
+/// The volume sources in upstream order, with their required fields.
 const SOURCES: [(&str, &[&str]); 22] = [
     ("hostPath", &[]),
     ("gcePersistentDisk", &["pdName"]),
@@ -33,7 +33,7 @@ const SOURCES: [(&str, &[&str]); 22] = [
     ("csi", &[]),
 ];
 
-/// The access modes that there are.
+/// The valid access modes.
 const MODES: [&str; 4] = [
     "ReadOnlyMany",
     "ReadWriteMany",
@@ -79,11 +79,11 @@ pub(crate) fn volume(volume: &Field<'_>) {
     changes(&spec);
 }
 
-/// What may not change once the volume is there.
+/// Checks a volume's immutable fields.
 fn changes(spec: &Field<'_>) {
     let Some(old) = spec.old else { return };
     let (mut before, mut after) = (old.clone(), spec.value.clone());
-    // A secret for growing may be named later.
+    // The expansion secret may be added later.
     const SECRET: &str = "csi.controllerExpandSecretRef";
     if at(&before, SECRET).is_null() {
         remove(&mut before, SECRET);
@@ -166,7 +166,7 @@ fn sources(spec: &Field<'_>) {
     }
 }
 
-/// What a source must fulfil beyond its needed fields.
+/// Source-specific rules beyond the required fields.
 fn details(spec: &Field<'_>, name: &str, source: &Field<'_>) {
     let path = source.at("path");
     match name {

@@ -207,7 +207,7 @@ fn dns(spec: &Field<'_>) {
     }
 }
 
-/// A Pod with users of its own can't have other namespaces of the node.
+/// A Pod with its own user namespace can't share other host namespaces.
 fn host_users(spec: &Field<'_>) {
     if at(spec.value, "hostUsers").as_bool() != Some(false) {
         return;

@@ -1,4 +1,4 @@
-//! ResourceQuotas and LimitRanges, and the names of resources.
+//! Validation of ResourceQuotas and LimitRanges, and the names of resources.
 //! (`pkg/apis/core/validation`, 1.37.)
 
 use std::cmp::Ordering;
@@ -10,7 +10,7 @@ use super::resources::{container_name, is_huge, is_native, resource_name};
 use crate::object::at;
 use crate::quantity::Quantity;
 
-/// Objects that are counted: they have whole numbers.
+/// Object count resources, which must be integers.
 const COUNTED: [&str; 9] = [
     "pods",
     "resourcequotas",
@@ -67,7 +67,7 @@ pub(crate) fn quota(quota: &Field<'_>) {
     }
 }
 
-/// Whether there is such a scope and it goes with every resource of the quota.
+/// Checks that a scope exists and applies to every resource in the quota.
 fn applies(spec: &Field<'_>, scope: &str, name: &Field<'_>, list: &Field<'_>) {
     const COMPUTE: [&str; 6] = [
         "cpu",
@@ -202,7 +202,7 @@ fn names(limit: &Field<'_>, kind: &str) {
     }
 }
 
-/// The amounts of each resource must go together.
+/// Checks that each resource's bounds and defaults are consistent.
 fn compare(limit: &Field<'_>) {
     let keys: BTreeSet<&str> = MAPS
         .iter()

@@ -1,4 +1,4 @@
-//! Roles and bindings. (`pkg/apis/rbac/validation`, 1.37.)
+//! Validation of Roles and bindings. (`pkg/apis/rbac/validation`, 1.37.)
 
 use super::field::Field;
 use super::{dns_subdomain, internal, path_segment};
@@ -71,7 +71,7 @@ fn subject(subject: &Field<'_>, namespaced: bool) {
                 name.format(dns_subdomain);
             }
             group.must_be(&[""]);
-            // In a RoleBinding it is an account of the binding's own namespace.
+            // In a RoleBinding, the namespace defaults to the binding's.
             if !namespaced {
                 subject.at("namespace").required("");
             }

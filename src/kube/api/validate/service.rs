@@ -1,4 +1,4 @@
-//! Services. (`pkg/apis/core/validation`, 1.37.)
+//! Validation of Services. (`pkg/apis/core/validation`, 1.37.)
 
 use std::collections::HashSet;
 
@@ -139,7 +139,7 @@ fn cluster_ips(spec: &Field<'_>) {
     }
 }
 
-/// Ports may neither be there twice nor be wanted twice on the nodes.
+/// Ports and node ports must be unique.
 fn repeated_ports(spec: &Field<'_>) {
     let ports = spec.items("ports");
     let number = |port: &Field<'_>| Some(port.int_at("nodePort")).filter(|number| *number != 0);
@@ -223,7 +223,7 @@ fn traffic(spec: &Field<'_>) {
         .one_of(&["PreferClose", "PreferSameZone", "PreferSameNode"]);
 }
 
-/// An address stays with its Service, unless it is or was one of a name outside.
+/// The cluster IP is immutable, unless the type is or was ExternalName.
 fn changes(spec: &Field<'_>) {
     let Some(old) = spec.old else { return };
     let kind = |spec: &Value| text(spec, "type").to_string();

@@ -1,4 +1,4 @@
-//! Checks of requests for certificates. (`pkg/apis/certificates/validation`, 1.32.)
+//! Validation of CertificateSigningRequests. (`pkg/apis/certificates/validation`, 1.32.)
 
 use base64::Engine as _;
 

@@ -1,5 +1,5 @@
-//! StorageClasses, what CSI drivers say of themselves, and attached volumes.
-//! (`pkg/apis/storage/validation`, 1.37.)
+//! Validation of StorageClasses, CSI objects and VolumeAttachments. (`pkg/apis/storage/validation`,
+//! 1.37.)
 
 use serde_json::Value;
 

@@ -1,5 +1,5 @@
-//! Configurations of admission webhooks.
-//! (`pkg/apis/admissionregistration/validation`, 1.37.)
+//! Validation of admission webhook configurations. (`pkg/apis/admissionregistration/validation`,
+//! 1.37.)
 
 use super::field::Field;
 use super::{dns_1035_label, dns_subdomain, qualified_name};
@@ -70,7 +70,7 @@ fn webhook(hook: &Field<'_>) {
     }
 }
 
-/// `*` stands alone.
+/// `*` must be the only item.
 fn alone(list: &Field<'_>, what: &str) {
     let items = list.value.as_array().map_or(&[][..], Vec::as_slice);
     if items.len() > 1 && items.iter().any(|item| item == "*") {
@@ -102,7 +102,7 @@ fn rule(rule: &Field<'_>) {
     rule.at("scope").one_of(&["*", "Cluster", "Namespaced"]);
 }
 
-/// Resources and subresources: a wildcard must not say again what others say.
+/// Resources and subresources must not overlap with a wildcard.
 fn resources(rule: &Field<'_>) {
     let items = rule.items("resources");
     let (mut any_sub, mut any_resource) = (Vec::new(), Vec::new());
@@ -196,7 +196,7 @@ fn url(url: &Field<'_>) {
 }
 
 fn service(service: &Field<'_>) {
-    // The reference confuses the two: each is blamed for the other.
+    // Kubernetes swaps these two, reporting each as the other.
     for (field, other) in [("name", "namespace"), ("namespace", "name")] {
         if service.at(other).is_empty() {
             service.at(field).missing("");

@@ -1,4 +1,4 @@
-//! What holds a Pod template: Deployments, ReplicaSets, DaemonSets, StatefulSets,
+//! Validation of kinds with a Pod template: Deployments, ReplicaSets, DaemonSets, StatefulSets,
 //! ReplicationControllers, PodTemplates. (`pkg/apis/apps/validation`, 1.37.)
 
 use serde_json::{Value, json};
@@ -127,8 +127,8 @@ pub(crate) fn stateful_set(set: &Field<'_>) {
     if set.old.is_none() && !service.is_empty() {
         service.format(dns_label);
     }
-    // What the controller will make of the template: claims are volumes, and it names
-    // the Pods.
+    // Validate the template as the controller will use it, with claims as volumes and generated
+    // names.
     let whole = with_claims(spec.value);
     selected(&spec.of(&whole), "statefulset", "StatefulSet");
     if let Some(old) = spec.old
@@ -189,7 +189,7 @@ fn with_claims(spec: &Value) -> Value {
     whole
 }
 
-/// What may not change in a StatefulSet's spec.
+/// The immutable part of a StatefulSet's spec.
 fn fixed(spec: &Value) -> Value {
     let mut fixed = spec.clone();
     for field in [
@@ -206,8 +206,8 @@ fn fixed(spec: &Value) -> Value {
     fixed
 }
 
-/// A selector that must have rules, and a template that must match it. `kind` is how
-/// the reference calls the owner of an empty selector, `runner` that of the Pods.
+/// Requires a non-empty selector and a matching template. `kind` and `runner` are the owner's names
+/// in selector and Pod errors, respectively.
 fn selected(spec: &Field<'_>, kind: &str, runner: &str) {
     let (selector, template) = (spec.at("selector"), spec.at("template"));
     let before = selector.errors();
@@ -239,7 +239,7 @@ fn refuse_selector(selector: &Field<'_>, why: &str) {
     selector.invalid_text(&internal::json("*LabelSelector", selector.value), why);
 }
 
-/// A selector stays as it was when the object was made.
+/// The selector is immutable.
 pub(super) fn fixed_selector(selector: &Field<'_>) {
     if selector.changed() {
         refuse_selector(selector, "field is immutable");
@@ -254,7 +254,7 @@ fn no_match(labels: &Field<'_>) {
     labels.invalid_as(labels.value, "`selector` does not match template `labels`");
 }
 
-/// Pods that are always replaced must always restart.
+/// Long-running workloads require `restartPolicy: Always`.
 fn for_ever(template: &Field<'_>, runner: &str) {
     let policy = template.at("spec.restartPolicy");
     if policy.text() != "Always" {
@@ -292,7 +292,7 @@ fn strategy(spec: &Field<'_>) {
     }
 }
 
-/// A number of Pods, or a share of them.
+/// A number or percentage of Pods.
 fn counts(field: &Field<'_>) {
     field.at_least(0);
     if field.value.is_string() && percent(field.text()).is_none() {

@@ -1,5 +1,4 @@
-//! DELETE of an object and of a collection: preconditions, grace, finalizers,
-//! propagation.
+//! DELETE of an object and of a collection: preconditions, grace periods, finalizers, propagation.
 
 use component::now;
 use kube_api::object::{self, set};
@@ -24,7 +23,7 @@ pub async fn delete(context: &Context, resource: &Resource, bytes: &[u8]) -> Ans
     context.object(resource, 200, &object)
 }
 
-/// How long the object may take to end; none for kinds that end at once.
+/// The grace period in seconds; `None` for kinds that are deleted immediately.
 fn grace(resource: &Resource, object: &Value, options: &Value) -> Option<i64> {
     if !resource.is(&resources::PODS) {
         return None;
@@ -42,7 +41,7 @@ fn grace(resource: &Resource, object: &Value, options: &Value) -> Option<i64> {
     }
 }
 
-/// Deletes one object; true if it is gone now, false if its end has only begun.
+/// Deletes one object. The flag is true if it is gone, and false if it is terminating.
 pub async fn delete_one(
     context: &Context,
     resource: &Resource,
@@ -97,7 +96,7 @@ pub async fn delete_one(
                 set(&mut new, "metadata.generation", json!(generation));
             }
         } else if before.is_some_and(|before| seconds < before) {
-            // The end may be brought forward, never put off.
+            // The grace period can be shortened but never extended.
             stamp(&mut new, seconds);
         }
         if resource.is(&resources::NAMESPACES) {
@@ -160,7 +159,7 @@ fn preconditions(resource: &Resource, old: &Value, options: &Value) -> Result<()
     Ok(())
 }
 
-/// What admission never lets go of.
+/// Rejects the deletion of protected system objects.
 fn protected(resource: &Resource, name: &str) -> Result<(), Failure> {
     let forever = ["default", "kube-system", "kube-public"];
     if resource.is(&resources::NAMESPACES) && forever.contains(&name) {

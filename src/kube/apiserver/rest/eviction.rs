@@ -1,5 +1,5 @@
-//! Whether a Pod may be evicted: what disruption budgets say to it.
-//! (`pkg/registry/core/pod/storage/eviction.go`, 1.32.)
+//! Checks evictions against PodDisruptionBudgets. (`pkg/registry/core/pod/storage/eviction.go`,
+//! 1.32.)
 
 use std::sync::Arc;
 
@@ -14,13 +14,13 @@ use crate::app::stored;
 use crate::etcd::Written;
 use crate::status::Failure;
 
-/// How often a budget that others change meanwhile is read again.
+/// Maximum number of attempts to update a budget on conflict.
 const ATTEMPTS: usize = 20;
 
 /// Allows the eviction, and takes it off the budget, or refuses it.
 ///
 /// # Errors
-/// The budget has nothing left, or several have a say.
+/// The budget is exhausted, or the Pod matches several budgets.
 pub async fn allow(context: &Context, pod: &Value) -> Result<(), Failure> {
     let over = matches!(
         text(pod, "status.phase"),
@@ -83,7 +83,7 @@ async fn take(
     Err(Failure::modified(budgets, name))
 }
 
-/// The budget after the eviction; nothing where a sick Pod may go without counting.
+/// The budget after the eviction; `None` if an unhealthy Pod can be evicted without counting.
 fn with_one_less(budget: &Value, pod: &Value) -> Result<Option<Value>, Failure> {
     let status = |field: &str| int(budget, &format!("status.{field}")).unwrap_or(0);
     let name = object::name(budget);

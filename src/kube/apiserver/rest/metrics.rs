@@ -1,5 +1,5 @@
-//! `/metrics`: what is known of this server, in Prometheus' text format. The names are
-//! the reference's; a name without a value is left out.
+//! `/metrics`, in Prometheus' text format and with Kubernetes' metric names. Metrics without a
+//! value are omitted.
 
 use std::fmt::Write as _;
 
@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 
 use super::Context;
 
-/// Ticks of a process' times in a second; Linux shows them in no other unit.
+/// Clock ticks per second in `/proc`.
 const TICKS: f64 = 100.0;
 
 /// The whole text.
@@ -56,7 +56,7 @@ async fn stored(context: &Context) -> Vec<(String, i64)> {
     counted
 }
 
-/// What the kernel says of this process; what it does not say is left out.
+/// Adds the process metrics that `/proc` provides.
 fn process(out: &mut String) {
     let read = |path: &str| std::fs::read_to_string(path).unwrap_or_default();
     let started = started(&read("/proc/self/stat"), &read("/proc/stat"));
@@ -97,7 +97,7 @@ fn process(out: &mut String) {
     }
 }
 
-/// The boot's time and the process' start after it, out of the kernel's own texts.
+/// The process's start time, from its `stat` file and the system's boot time.
 fn started(own: &str, system: &str) -> Option<f64> {
     // The second field is the program's name, which may hold anything.
     let (_, rest) = own.rsplit_once(')')?;

@@ -1,6 +1,6 @@
 //! Cluster IPs and node ports of Services.
 //!
-//! They are chosen among those that no Service has, under a lock of this process.
+//! They are allocated from the unused ones, under a process-local lock.
 
 use std::collections::HashSet;
 use std::net::Ipv4Addr;
@@ -23,14 +23,14 @@ fn in_network(network: (Ipv4Addr, u8), address: Ipv4Addr) -> bool {
     u32::from(address) & mask == u32::from(network.0) & mask
 }
 
-/// On update, what was allocated stays if the client left it out, and what the server
-/// once filled in goes if the new type has no use for it.
+/// On update, keeps allocated values that the client omitted, and drops defaulted fields that the
+/// new type doesn't use.
 pub fn keep_addresses(old: &Value, new: &mut Value) {
     drop_unused(old, new);
     if text(new, "spec.type") == "ExternalName" {
         return;
     }
-    // Who changes the one address means the list, too.
+    // A change to `clusterIP` also applies to `clusterIPs`.
     let (address, addresses) = ("spec.clusterIP", "spec.clusterIPs");
     let changed = !text(new, address).is_empty() && at(new, address) != at(old, address);
     if changed && (at(new, addresses).is_null() || at(new, addresses) == at(old, addresses)) {
@@ -92,7 +92,7 @@ fn drop_unused(old: &Value, new: &mut Value) {
     }
 }
 
-/// Chooses what a Service needs and does not have.
+/// Allocates a Service's missing cluster IP and node ports.
 pub async fn allocate(
     context: &Context,
     resource: &Resource,
@@ -164,7 +164,7 @@ fn free_address(network: (Ipv4Addr, u8), taken: &HashSet<String>) -> Option<Ipv4
         .checked_shl(32 - u32::from(network.1))
         .unwrap_or(u32::MAX);
     let start = u32::from_le_bytes(component::random());
-    // A random place to begin, as the reference has it, then upwards.
+    // Scan upwards from a random start, as Kubernetes does.
     (0..size.min(1 << 20)).find_map(|step| {
         let offset = start.wrapping_add(step) % size;
         let address = Ipv4Addr::from(u32::from(network.0).wrapping_add(offset));

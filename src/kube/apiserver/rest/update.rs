@@ -1,4 +1,4 @@
-//! PUT, and the common end of every change of an object that exists.
+//! PUT, and the update path shared by all changes to existing objects.
 
 use component::now;
 use kube_api::object::{self, at, set};
@@ -42,12 +42,11 @@ pub async fn update(context: &Context, resource: &Resource, bytes: &[u8]) -> Ans
     Ok(response)
 }
 
-/// Makes the new object of the current one.
+/// Computes the new object from the current one.
 pub type Make<'a> = dyn FnMut(&Value) -> Result<Value, Failure> + Send + 'a;
 
-/// Reads the object, makes its successor, checks and writes it; with `retry`, again
-/// if it changed meanwhile. The successor's `resourceVersion`, if it has one, must
-/// be the current one.
+/// Read-modify-write with validation. With `retry`, starts over on a conflict. If the new object
+/// has a `resourceVersion`, it must be the current one.
 pub async fn change(
     context: &Context,
     resource: &Resource,
@@ -77,7 +76,7 @@ pub async fn change(
             ));
         }
         let allocation = prepare(context, resource, &old, &mut new).await?;
-        // Encrypted in an older way, even what did not change is written anew.
+        // Even an unchanged object is rewritten if its encryption is stale.
         if same(&old, &new) && !context.app.etcd.is_stale(&key).await? {
             return Ok(old);
         }
@@ -130,7 +129,7 @@ pub async fn change(
     Err(Failure::modified(resource, name))
 }
 
-/// The subresource that managed fields are booked under.
+/// The subresource that managed fields are recorded under.
 fn subresource_of(context: &Context) -> &str {
     match context.info.subresource.as_str() {
         sub @ ("status" | "scale") => sub,
@@ -154,7 +153,7 @@ fn same(old: &Value, new: &Value) -> bool {
             || at(new, "metadata.managedFields").is_null())
 }
 
-/// Whether a deletion that waited for finalizers is over with this state.
+/// Whether this update completes a deletion that was waiting for finalizers.
 fn finished(new: &Value) -> bool {
     object::deleting(new)
         && object::list(new, "metadata.finalizers").is_empty()
@@ -263,7 +262,7 @@ async fn prepare<'a>(
     Ok(allocation)
 }
 
-/// Says of conditions that do not say it since when they are so.
+/// Fills in missing timestamps on conditions.
 fn stamp_conditions(old: &Value, new: &mut Value) {
     let time = kube_api::time::rfc3339(now());
     let conditions = new

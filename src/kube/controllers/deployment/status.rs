@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::super::rollout;
 use super::replicas;
 
-/// Whether the roll-out is over: everything wanted is new and available.
+/// Whether the rollout is complete: all replicas are updated and available.
 pub(super) fn complete(deployment: &Value, sets: &[Value], new: usize) -> bool {
     let wanted = replicas(deployment);
     let sum = |path: &str| sets.iter().map(|s| int(s, path).unwrap_or(0)).sum::<i64>();

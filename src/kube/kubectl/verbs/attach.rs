@@ -1,4 +1,4 @@
-//! What `kubectl run` does with `-i`, `--attach` and `--rm`: it stays with the Pod.
+//! Attaching to a Pod, for `kubectl run` with `-i`, `--attach` or `--rm`.
 
 use super::logs;
 use super::until::{self, Verdict};
@@ -8,8 +8,7 @@ use crate::source::Item;
 use kube_api::object::{list, text};
 use serde_json::{Value, json};
 
-/// Why nobody can be attached to the Pod's containers; only programs of the control
-/// plane run in containers of a node here.
+/// The error for attaching to a simulated container. Only control plane images really run.
 pub fn simulated(pod: &Value) -> Option<String> {
     let container = list(pod, "spec.containers")
         .iter()
@@ -21,11 +20,11 @@ pub fn simulated(pod: &Value) -> Option<String> {
     ))
 }
 
-/// Follows a Pod's output to its end. Input is not carried: the command's words
-/// are all that it gets. Whoever interrupts it is rid of the Pod, too, with `--rm`.
+/// Streams a Pod's output until it exits. Standard input isn't forwarded. With `--rm`, an interrupt
+/// also deletes the Pod.
 ///
 /// # Errors
-/// The server's, the container's exit status.
+/// A request fails, or the container exits with a non-zero status.
 pub async fn follow(cx: &Cx, item: &Item, restart: &str) -> Outcome {
     let outcome = tokio::select! {
         outcome = until_its_end(cx, item, restart) => outcome,

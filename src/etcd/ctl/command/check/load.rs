@@ -120,7 +120,7 @@ pub struct Stats {
     latencies: Vec<f64>,
     /// The count of each error.
     pub errors: BTreeMap<String, usize>,
-    /// From the first put to the last answer.
+    /// From the first put to the last response.
     pub total: Duration,
 }
 

@@ -184,8 +184,8 @@ fn fits(
 mod tests {
     use super::*;
 
-    /// What is wrong with a log of 15 entries, 14 of which it knows to be committed, beside a
-    /// database that is as far as `index`.
+    /// The findings for a log of 15 entries with commit index 14, and a database with consistent
+    /// index `index`.
     fn found(index: u64) -> String {
         let mut audit = wal::Audit {
             first_index: 1,

@@ -109,7 +109,7 @@ impl Failed {
         }
     }
 
-    /// The status in the headers or trailers of a gRPC answer, if it is not OK.
+    /// The status in the headers or trailers of a gRPC response, if it is not OK.
     fn of(headers: &HeaderMap) -> Option<Self> {
         let status = tonic::Status::from_header_map(headers)?;
         (status.code() != Code::Ok).then(|| Self {
@@ -343,7 +343,7 @@ fn messages(body: &str, many: bool) -> Result<Vec<&str>, String> {
     Ok(found)
 }
 
-/// The messages of a gRPC answer.
+/// The messages of a gRPC response.
 struct Answers {
     body: Body,
     buffer: BytesMut,

@@ -274,7 +274,7 @@ fn op(request: request_op::Request) -> RequestOp {
     }
 }
 
-/// The first key of a range within a transaction's answer.
+/// The first key of a range within a transaction's response.
 fn first_kv(responses: &[ResponseOp], at: usize) -> Option<&KeyValue> {
     match responses.get(at)?.response.as_ref()? {
         response_op::Response::ResponseRange(range) => range.kvs.first(),

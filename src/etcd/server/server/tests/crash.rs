@@ -22,7 +22,7 @@ impl Dice {
     }
 }
 
-/// Counts a key up until the member is gone. (last acknowledged, last sent)
+/// Increments a key until the member dies. Returns the last acknowledged and last sent values.
 async fn count(client: Client, key: String, from: u64) -> (u64, u64) {
     let mut acknowledged = from;
     loop {
@@ -34,7 +34,8 @@ async fn count(client: Client, key: String, from: u64) -> (u64, u64) {
     }
 }
 
-/// Counts a key up whatever happens, until it is stopped. (last acknowledged, last sent)
+/// Increments a key, ignoring errors, until stopped. Returns the last acknowledged and last sent
+/// values.
 async fn keep_counting(client: Client, from: u64, stop: CancellationToken) -> (u64, u64) {
     let (mut acknowledged, mut sent) = (from, from);
     while !stop.is_cancelled() {
@@ -73,7 +74,7 @@ async fn a_member_killed_again_and_again_loses_nothing() {
     const ROUNDS: u64 = 100;
     let home = tempfile::tempdir().unwrap();
     let mut plan = Plan::new(home.path(), 1);
-    // Snapshots, segments and batches come by often.
+    // Make snapshots, segment rotations and commits frequent.
     plan.extra = [
         "--snapshot-count",
         "50",
@@ -156,7 +157,7 @@ async fn a_cluster_whose_members_are_killed_loses_nothing() {
         if let Some(member) = members[victim].take() {
             member.kill();
         }
-        // The two that are left go on, with a new leader if need be.
+        // The two that are left go on, with a new leader if necessary.
         tokio::time::sleep(Duration::from_millis(dice.roll(900))).await;
         check_db(&plan.dir(victim));
         members[victim] = Some(plan.start(victim, Whose::Ours));

@@ -32,7 +32,7 @@ impl MemoryNetwork {
         state.servers.insert(url.into(), Arc::downgrade(&server.0));
     }
 
-    /// Loses everything from and to this member, or no longer.
+    /// Cuts or restores all links to and from a member.
     pub(crate) fn cut(&self, id: u64, cut: bool) {
         let mut state = self.0.lock().unwrap();
         if cut {
