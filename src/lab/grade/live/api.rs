@@ -1,4 +1,4 @@
-//! What the API serves.
+//! The grader's requests to the Kubernetes API.
 
 use std::net::Ipv4Addr;
 
@@ -18,11 +18,10 @@ pub enum Found {
     Missing,
 }
 
-/// More than any answer to the grader has. The server may be whatever a learner has put in
-/// its place.
+/// The size limit for responses. A student may have replaced the server with anything.
 const BODY_BYTES: usize = 16 << 20;
 
-/// How much of a refusal is told.
+/// How much of an error response is shown.
 const REFUSAL_CHARS: usize = 500;
 
 /// A client of one of the lab's API servers.
@@ -55,7 +54,7 @@ impl Api {
         }
     }
 
-    /// Whose API server it is.
+    /// The address of the API server.
     pub fn address(&self) -> Ipv4Addr {
         self.address
     }
@@ -79,7 +78,7 @@ impl Api {
         }
     }
 
-    /// Has `review` answered, an object of a kind that is a question and leaves nothing.
+    /// Submits a review, such as a SubjectAccessReview, which the server doesn't store.
     ///
     /// # Errors
     /// The API does not answer, or not with the object.
@@ -144,7 +143,7 @@ fn refusal(status: StatusCode, body: &[u8]) -> String {
     format!("the API server answered {status}: {}", message(body))
 }
 
-/// The words of a Status object, or the body as it is.
+/// The message of a Status object, or else the raw body.
 fn message(body: &[u8]) -> String {
     serde_json::from_slice::<Value>(body)
         .ok()

@@ -1,4 +1,4 @@
-//! What a running etcd says of itself.
+//! The grader's requests to a running etcd.
 
 use std::net::Ipv4Addr;
 
@@ -15,7 +15,7 @@ use wire::{
 use super::{TIMEOUT, tls};
 use crate::assignment::Certificates;
 
-/// Who answers on an endpoint.
+/// A member's identity and its view of the cluster.
 #[derive(Debug, Clone)]
 pub struct Identity {
     pub cluster_id: u64,
@@ -28,15 +28,14 @@ pub struct Identity {
 }
 
 impl Identity {
-    /// Whether it knows more of the same cluster.
+    /// Whether this member is in the same cluster as `other`, and ahead of it.
     pub fn is_further_than(&self, other: &Self) -> bool {
         self.cluster_id == other.cluster_id
             && (self.raft_term, self.revision) > (other.raft_term, other.revision)
     }
 }
 
-/// The most that an answer may hold. A lab's keyspace is much smaller, and who answers may be
-/// whatever a learner has put in etcd's place.
+/// The size limit for responses. A student may have replaced etcd with anything.
 const ANSWER_BYTES: usize = 256 << 20;
 
 /// A client of the lab's etcd.
@@ -88,7 +87,7 @@ impl Etcd {
     /// linearizable one, so that a member without a quorum answers too.
     ///
     /// # Errors
-    /// It does not answer, in words.
+    /// The member does not answer.
     pub async fn identity(&self, address: Ipv4Addr) -> Result<Identity, String> {
         let channel = self.channel(address).await?;
         let status = MaintenanceClient::new(channel.clone())
@@ -115,10 +114,10 @@ impl Etcd {
         })
     }
 
-    /// What the member at `address` says of itself.
+    /// The status of the member at `address`.
     ///
     /// # Errors
-    /// It does not answer, in words.
+    /// The member does not answer.
     pub async fn status(&self, address: Ipv4Addr) -> Result<StatusResponse, String> {
         let mut client = MaintenanceClient::new(self.channel(address).await?);
         let answer = client.status(StatusRequest {}).await;
@@ -169,8 +168,7 @@ impl Etcd {
             .kvs)
     }
 
-    /// Whether a client without a certificate may read. An error of the connection, or a
-    /// refusal, is a no.
+    /// Whether a client without a certificate can read. Any error counts as no.
     pub async fn lets_anyone_read(&self, address: Ipv4Addr) -> bool {
         let request = RangeRequest {
             key: b"/".to_vec().into(),
@@ -186,8 +184,7 @@ impl Etcd {
     }
 }
 
-/// What the member said, or why the connection was lost: the message of that is "transport
-/// error" and no more.
+/// The member's error message, or the cause behind a generic "transport error".
 pub(super) fn words(status: tonic::Status) -> String {
     match std::error::Error::source(&status) {
         Some(cause) => innermost(cause),
@@ -195,8 +192,7 @@ pub(super) fn words(status: tonic::Status) -> String {
     }
 }
 
-/// The first cause of an error. What wraps it only says that connecting failed, which
-/// who asks says already.
+/// The root cause of an error. The outer errors only say that connecting failed.
 fn innermost(error: &dyn std::error::Error) -> String {
     let mut innermost = error;
     while let Some(cause) = innermost.source() {

@@ -8,8 +8,8 @@ use wire::etcdserverpb::{HashKvRequest, maintenance_client::MaintenanceClient};
 use super::{Etcd, TIMEOUT, etcd::words};
 
 impl Etcd {
-    /// The hash of the keyspace up to `revision` at the member at `address`, with the
-    /// revision from which it counts: two hashes compare if both are equal.
+    /// The member's keyspace hash up to `revision`, and its compaction revision. Hashes are
+    /// comparable only if their compaction revisions are equal.
     ///
     /// # Errors
     /// The member does not answer, or has not come to that revision.
@@ -24,8 +24,8 @@ impl Etcd {
     }
 }
 
-/// Whether the machine at `address` turns connections to `port` away: a fact about the
-/// machine, unlike silence, which may have many reasons.
+/// Whether connections to `port` are refused. Unlike a timeout, this proves that nothing is
+/// listening.
 pub async fn refuses(address: Ipv4Addr, port: u16) -> bool {
     let mut dialer = Dialer::tcp(&format!("{address}:{port}"), None);
     dialer.timeout = TIMEOUT;

@@ -1,4 +1,4 @@
-//! Looks at what is running, with certificates of the grader's own.
+//! Clients for the lab's running servers, using the grader's own certificates.
 
 mod api;
 mod etcd;
@@ -11,5 +11,5 @@ pub use api::{Api, Found};
 pub use etcd::{Etcd, Identity};
 pub use hash::refuses;
 
-/// How long one look may take; a component that needs longer is called unreachable.
+/// The time limit for a request. A slower server counts as unreachable.
 const TIMEOUT: Duration = Duration::from_secs(5);
