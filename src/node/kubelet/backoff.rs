@@ -1,5 +1,5 @@
-//! When a container that ended may start again: 10 s after the first end, doubling to
-//! 5 min, and from the start again once it ran for 10 min (Kubernetes 1.32
+//! Restart back-off for containers. The first restart is immediate; after that the delay doubles
+//! from 10 s to 5 min. It resets once a container has run for 10 min (Kubernetes 1.32
 //! `pkg/kubelet/kubelet.go`: backOffPeriod, MaxContainerBackOff).
 
 use std::time::Duration;
@@ -15,7 +15,7 @@ pub struct BackOff {
 }
 
 impl BackOff {
-    /// How long to wait after an end; the container had run for `ran`.
+    /// The delay before restarting a container that exited after running for `ran`.
     pub fn after_end(&mut self, ran: Duration) -> Duration {
         let wait = if ran >= FORGET_AFTER {
             Duration::ZERO

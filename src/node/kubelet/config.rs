@@ -11,19 +11,19 @@ use kube_api::known_flags;
 use kube_api::object;
 use serde_json::Value;
 
-/// Everything the kubelet was told.
+/// The kubelet's settings, from its flags and its configuration file.
 #[derive(Debug, Clone)]
 pub struct Config {
     pub node: String,
     pub address: Ipv4Addr,
     pub kubeconfig: PathBuf,
-    /// With what the kubelet would ask for a kubeconfig; named in an error only.
+    /// `--bootstrap-kubeconfig`. TLS bootstrapping isn't supported, so it appears only in errors.
     pub bootstrap_kubeconfig: Option<PathBuf>,
     /// Empty: no static Pods.
     pub manifests: PathBuf,
-    /// How often the manifests are read even when nobody told of a change.
+    /// How often to reread the manifests even without an inotify event.
     pub file_check: Duration,
-    /// Signs the clients of the kubelet's own server; empty: nobody is let in.
+    /// The CA for clients of the kubelet's server. If empty, no client is accepted.
     pub client_ca: PathBuf,
     /// Port of the kubelet's own server.
     pub port: u16,
@@ -43,28 +43,28 @@ const KNOWN: [&str; 9] = [
     "pod-manifest-path",
     "port",
 ];
-/// What the reference has besides, as a list of [`known_flags`].
+/// The real kubelet's other flags, in the format of [`known_flags`].
 const BEYOND: &str = include_str!("flags.txt");
 
 /// What `kubelet --help` prints.
 pub const HELP: &str = "\
-The kubelet is the agent of a node: it runs the static Pods whose manifests lie in the folder that
-its configuration file names, and the Pods that the API server has bound to its node. Here it is
-this lab's own, with the flags that kubeadm gives; everything else is set in the file.
+The kubelet is the node agent. It runs the static Pods in its manifest directory
+and the Pods that are scheduled to its node. This is kubedrill's kubelet, with
+the flags that kubeadm uses; set everything else in the configuration file.
 
 Usage:
   kubelet [flags]
 
 Flags:
-      --bootstrap-kubeconfig string        Accepted: the lab has given the kubelet its certificate
+      --bootstrap-kubeconfig string        Ignored: the lab provides the kubelet's certificate
       --config string                      The kubelet's configuration file (kubeadm: /var/lib/kubelet/config.yaml)
-      --container-runtime-endpoint string  Where containers are run; it must be the node's own
+      --container-runtime-endpoint string  The container runtime's socket on this node
   -h, --help                               help for kubelet
-      --hostname-override string           The node's name, if it is not the machine's
+      --hostname-override string           The node's name, if it differs from the hostname
       --kubeconfig string                  How to reach the API server (kubeadm: /etc/kubernetes/kubelet.conf)
       --node-ip string                     The node's address
-      --pod-infra-container-image string   Accepted: Pods have no such container
-  -v, --v int                              Accepted: the log's level
+      --pod-infra-container-image string   Ignored: Pods have no pause container
+  -v, --v int                              Ignored: log verbosity
       --version                            Print version information and quit
 ";
 
@@ -123,10 +123,10 @@ fn duration(value: &Value, default: Duration) -> Duration {
     if total.is_zero() { default } else { total }
 }
 
-/// Reads the file's object.
+/// Parses the configuration file.
 ///
 /// # Errors
-/// What is wrong with it, as `LoadKubeletConfigFile` says it (`pkg/kubelet/kubeletconfig`, 1.32).
+/// The message of `LoadKubeletConfigFile` (`pkg/kubelet/kubeletconfig`, 1.32).
 fn decode(text: &str, path: &Path) -> Result<Value, String> {
     if text.is_empty() {
         return Err(format!(
@@ -155,10 +155,10 @@ fn decode(text: &str, path: &Path) -> Result<Value, String> {
 }
 
 impl Config {
-    /// Reads flags and the file that they name. `hostname` is the machine's.
+    /// Reads the flags and the configuration file. `hostname` is the default node name.
     ///
     /// # Errors
-    /// What is wrong with them, as the kubelet says it.
+    /// The real kubelet's message for an invalid flag or file.
     pub fn read(args: &[String], hostname: &str) -> Result<Self, String> {
         let flags = flags(args)?;
         let file = flags.get("config").map(Path::new);
@@ -184,14 +184,14 @@ impl Config {
                 )
             })?,
         };
-        // The file counts only where the flag, which is older, is not given.
+        // The older flag overrides the file.
         let endpoint = flags.get("container-runtime-endpoint").map_or(
             object::text(&config, "containerRuntimeEndpoint"),
             String::as_str,
         );
         crate::paths::check_socket(endpoint)
             .map_err(|why| format!("failed to run Kubelet: {why}"))?;
-        // Flags go before the file.
+        // Flags override the file.
         let number = |key: &str, flag: &str, default: u16| match flags.get(flag) {
             Some(text) => text.parse().map_err(|_| {
                 format!(

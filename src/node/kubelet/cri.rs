@@ -1,5 +1,5 @@
-//! What the kubelet does for `crictl`: one question a line, as JSON, on containerd's
-//! socket; `{}` says that it was heard.
+//! Serves `crictl` on containerd's socket. Each request is one line of JSON, acknowledged with
+//! `{}`.
 
 use std::{os::unix::fs::PermissionsExt, path::Path, time::Duration};
 
@@ -12,7 +12,7 @@ use tokio::{
 
 use crate::{kubelet::Question, paths::SOCKET};
 
-/// Serves for ever.
+/// Serves forever.
 pub async fn run(questions: mpsc::UnboundedSender<Question>) {
     let listener = loop {
         match listen(Path::new(SOCKET)) {
@@ -37,7 +37,7 @@ fn listen(path: &Path) -> std::io::Result<UnixListener> {
     if let Some(dir) = path.parent() {
         std::fs::create_dir_all(dir)?;
     }
-    // An earlier kubelet's.
+    // Remove the previous kubelet's socket.
     let _ = std::fs::remove_file(path);
     let listener = UnixListener::bind(path)?;
     std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o660))?;

@@ -1,5 +1,5 @@
-//! The applet `crictl`: what the node's containers do. It reads the kubelet's book on
-//! disk and so works while no kubelet runs, as the real one does.
+//! The applet `crictl`. It reads the kubelet's ledger on disk, so like the real one it works while
+//! the kubelet is down.
 
 mod args;
 mod exec;
@@ -18,10 +18,10 @@ use crate::paths::{SOCKET, check_socket};
 use args::{Args, Flag};
 use view::View;
 
-/// The version whose flags and tables these are.
+/// The crictl version whose flags and tables we reproduce.
 const VERSION: &str = "v1.32.0";
 
-/// Why a command came to nothing: what is printed after `FATA[0000] `.
+/// An error message, printed after `FATA[0000] `.
 type Fatal = String;
 
 const GLOBAL: &[Flag] = &[
@@ -34,7 +34,7 @@ const GLOBAL: &[Flag] = &[
     Flag::switch("help", 'h'),
 ];
 
-/// Commands that the real one has and this one does not, with what to do instead.
+/// Unsupported commands of the real crictl, with what to do instead.
 const REFUSED: [(&[&str], &str); 8] = [
     (
         &[
@@ -46,12 +46,11 @@ const REFUSED: [(&[&str], &str); 8] = [
             "update",
             "update-runtime-config",
         ],
-        "its containers come from the kubelet: write a manifest, or use kubectl",
+        "only the kubelet creates containers; write a manifest, or use kubectl",
     ),
     (
         &["imagefsinfo", "pull", "rmi"],
-        "its images need no registry: the ones that Pods name are there, unless their tag is none \
-         that images have",
+        "there is no registry; any image with a plausible tag is already available",
     ),
     (&["inspecti"], "use crictl images -o json"),
     (&["attach"], "use crictl exec -it CONTAINER sh"),
@@ -66,11 +65,11 @@ const REFUSED: [(&[&str], &str); 8] = [
     ),
     (
         &["metricdescs", "metricsp", "stats", "statsp"],
-        "what containers use is not measured; ps and top on the node show their processes",
+        "container usage is not measured; use ps or top on the node",
     ),
 ];
 
-/// The commands that there are, with their flags and what they are for.
+/// The supported commands, with their flags and descriptions.
 const COMMANDS: [(&str, &[Flag], &str); 13] = [
     ("exec", exec::FLAGS, "Run a command in a running container"),
     ("images", show::LIST, "List images"),
@@ -113,7 +112,7 @@ fn help_of(command: &str) -> Option<String> {
     ))
 }
 
-/// Whether help is asked for, and not by a command that is to run in a container.
+/// Whether `--help` is meant for crictl, not for the command of `exec`.
 fn wants_help(command: &str, words: &[String]) -> bool {
     let asks = |word: &String| word == "--help" || word == "-h";
     match command {
@@ -222,18 +221,18 @@ fn run(words: Vec<String>) -> Result<ExitCode, Fatal> {
     }
 }
 
-/// As the node's status says it, with the `v` that the runtime itself says.
+/// The version from the node's status, with the `v` prefix that containerd prints.
 fn runtime_version() -> String {
     crate::node::RUNTIME_VERSION.replace("containerd://", "v")
 }
 
-/// Writes to standard output. Somebody who stops reading is no error.
+/// Writes to standard output, ignoring a closed pipe.
 fn print(text: &str) -> Result<ExitCode, Fatal> {
     let _ = std::io::stdout().write_all(text.as_bytes());
     Ok(ExitCode::SUCCESS)
 }
 
-/// The endpoint by flag, environment or `/etc/crictl.yaml`; it must be the node's.
+/// Validates the endpoint from the flag, the environment or `/etc/crictl.yaml`.
 fn check_endpoint(global: &Args) -> Result<(), Fatal> {
     let config = global.value("config").unwrap_or("/etc/crictl.yaml");
     let from_file = std::fs::read_to_string(config).ok().and_then(|text| {

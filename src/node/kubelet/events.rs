@@ -1,4 +1,4 @@
-//! Events: what `kubectl describe` shows of the kubelet's doings.
+//! Records the kubelet's Events, which `kubectl describe` shows.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Watches the folder of static Pods' manifests.
+//! Watches the static Pod manifest directory.
 
 use std::{
     os::unix::fs::MetadataExt,
@@ -12,14 +12,13 @@ use tokio::sync::mpsc;
 
 use crate::manifest;
 
-/// A burst of changes (an editor's rename and write) is read once, after this.
+/// The debounce delay for bursts of changes, such as an editor's rename and write.
 const SETTLE: Duration = Duration::from_millis(20);
 
-/// How often it is looked whether the folder is still the one that is watched.
+/// How often to check whether the directory has been replaced.
 const LOOK: Duration = Duration::from_secs(1);
 
-/// Sends every static Pod of the folder whenever that may have changed, until the
-/// receiver is gone.
+/// Sends the full list of static Pods whenever it may have changed, until the receiver is dropped.
 pub async fn watch(
     dir: PathBuf,
     node: String,
@@ -27,10 +26,10 @@ pub async fn watch(
     pods: mpsc::UnboundedSender<Vec<Value>>,
 ) {
     let (changed, mut changes) = mpsc::unbounded_channel();
-    // Kept, so that the channel stays open where there is no inotify.
+    // Keeps the channel open if inotify is unavailable.
     let _open = changed.clone();
     let watcher = notify::recommended_watcher(move |event: notify::Result<notify::Event>| {
-        // Reading a file is no change of it.
+        // Ignore reads.
         if !event.is_ok_and(|event| event.kind.is_access()) {
             let _ = changed.send(());
         }
@@ -67,7 +66,7 @@ pub async fn watch(
                 Err(_) => {}
             }
         }
-        // The folder may have been moved away, and another one may be in its place.
+        // The directory may have been moved or replaced.
         if watched != identity(&dir) {
             watched = None;
             if let Ok(watcher) = watcher.as_mut() {
@@ -77,14 +76,13 @@ pub async fn watch(
     }
 }
 
-/// Tells one folder from another of the same name.
+/// The directory's device and inode.
 fn identity(dir: &Path) -> Option<(u64, u64)> {
     let metadata = std::fs::metadata(dir).ok()?;
     Some((metadata.dev(), metadata.ino()))
 }
 
-/// Reads the folder. What is wrong with a file is said each time, as the kubelet does,
-/// and the file is left out.
+/// Reads all manifests. Like the real kubelet, logs invalid files every time and skips them.
 fn read(dir: &Path, node: &str) -> Vec<Value> {
     let mut files: Vec<PathBuf> = match std::fs::read_dir(dir) {
         Ok(entries) => entries.flatten().map(|entry| entry.path()).collect(),
@@ -110,7 +108,7 @@ fn read(dir: &Path, node: &str) -> Vec<Value> {
             .unwrap_or_default()
             .to_string_lossy()
             .into_owned();
-        // Editors' and packagers' leftovers, as the kubelet ignores them.
+        // Like the real kubelet, ignore hidden files.
         if name.starts_with('.') || !file.is_file() {
             continue;
         }
@@ -127,7 +125,7 @@ fn read(dir: &Path, node: &str) -> Vec<Value> {
 
 fn complain(file: &Path, reason: &str) {
     let path = file.display().to_string();
-    // What is a Pod, but a wrong one, is told without the frame.
+    // Validation errors are logged without the "couldn't parse" wrapper.
     let error = match reason.starts_with("invalid pod: [") {
         true => reason.to_owned(),
         false => format!("{path}: couldn't parse as pod({reason}), please check config file"),
@@ -156,7 +154,7 @@ mod tests {
         ] {
             std::fs::write(dir.path().join(name), text).unwrap();
         }
-        // A copy beside the original is a Pod of the same name, as with the real one.
+        // As with the real kubelet, a backup copy is a second Pod of the same name.
         assert_eq!(read(dir.path(), "node01").len(), 2);
         assert!(read(&dir.path().join("absent"), "node01").is_empty());
     }

@@ -7,15 +7,15 @@ pub use kube_api::image::repository;
 pub enum Image {
     /// The image's program is an applet of this name; the command runs for real.
     Real,
-    /// The container is said to run.
+    /// The container is reported as running, but has no process.
     Simulated,
-    /// The name can't be understood; why, for InvalidImageName.
+    /// The name is invalid (InvalidImageName), for this reason.
     Malformed(String),
-    /// The image can't be had; why, for ErrImagePull, is made by [`pull_error`].
+    /// The pull fails (ErrImagePull) with the message from [`pull_error`].
     Missing,
 }
 
-/// Applets that a container of an image finds in its PATH.
+/// The applets in the PATH of a container with this image.
 pub fn applets(image: &str) -> Vec<String> {
     let own = repository(image);
     let mut applets = vec![own.to_owned()];
@@ -30,8 +30,8 @@ fn tag(image: &str) -> &str {
     last.split_once(':').map_or("latest", |(_, tag)| tag)
 }
 
-/// What becomes of an image. There is no registry to ask: a tag that starts with a
-/// letter must be one of those that images commonly have.
+/// Classifies an image. There is no registry to ask, so a tag exists if it looks like a version or
+/// starts with a common name such as `latest`.
 pub fn classify(image: &str) -> Image {
     if kube_api::image::runs(image) {
         return Image::Real;
@@ -55,7 +55,7 @@ pub fn classify(image: &str) -> Image {
     }
 }
 
-/// What containerd says when it does not find an image.
+/// containerd's error for an image that doesn't exist.
 pub fn pull_error(image: &str) -> String {
     let full = crate::state::full_image(image);
     format!(

@@ -1,4 +1,4 @@
-//! The applet `kubeadm`: what it says of a cluster that is there. It makes none.
+//! The applet `kubeadm`: the commands for an existing cluster. It can't create one.
 
 mod cluster;
 mod expiration;
@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use crate::node::KUBELET_VERSION as VERSION;
 use line::Line;
 
-/// Every command of the real one.
+/// All commands of the real kubeadm.
 const COMMANDS: [&str; 10] = [
     "certs",
     "completion",
@@ -85,7 +85,7 @@ fn answer(words: &[String]) -> Result<String, String> {
     }
 }
 
-/// No word may follow the command.
+/// Rejects positional arguments.
 fn nothing(words: &[&str], command: &str) -> Result<(), String> {
     match words {
         [] => Ok(()),
@@ -97,8 +97,8 @@ fn nothing(words: &[&str], command: &str) -> Result<(), String> {
 
 fn refusal(what: &str) -> String {
     format!(
-        "kubeadm {what} is not part of kubedrill: the lab has made its cluster; version, certs \
-         check-expiration, certs renew and config images list work"
+        "kubeadm {what} is not part of kubedrill: the lab has already set up its cluster. \
+         Supported: version, certs check-expiration, certs renew, config images list"
     )
 }
 

@@ -1,5 +1,4 @@
-//! The kubelet's loop: what should run on this node, from files and from the API,
-//! against what does.
+//! The sync loop: reconciles the Pods from manifests and from the API with those running here.
 
 mod mirror;
 
@@ -24,7 +23,7 @@ use crate::{
     worker::{self, Order, Shared, Told},
 };
 
-/// How often what is left of Pods that are gone is looked at.
+/// How often to garbage-collect deleted Pods.
 const CLEAR_EVERY: Duration = Duration::from_secs(20);
 
 /// A Pod that runs here.
@@ -38,14 +37,14 @@ struct Running {
     sandbox: Sandbox,
     orders: mpsc::UnboundedSender<Order>,
     stopping: bool,
-    /// The API has no such Pod any more.
+    /// Whether the Pod has been deleted from the API.
     gone: bool,
-    /// The API had the Pod again while it was stopping, as after a restore.
+    /// Whether the Pod reappeared in the API while stopping, as after an etcd restore.
     back: bool,
 }
 
 impl Running {
-    /// What the ledger says of it.
+    /// The Pod's record for the ledger.
     fn record(&self) -> Record {
         Record {
             metadata: object::at(&self.pod, "metadata").clone(),
@@ -59,19 +58,19 @@ impl Running {
     }
 }
 
-/// A question of the kubelet's own server or of `crictl`.
+/// A request from the kubelet's server or from `crictl`.
 pub enum Question {
     /// Every Pod with its status.
     Pods(oneshot::Sender<Vec<(Value, Vec<ContainerState>)>>),
-    /// Stop one container; it starts again as the Pod's policy says.
+    /// Stop one container; the restart policy then applies.
     StopContainer {
         uid: String,
         name: String,
         grace: u64,
     },
-    /// Stop all containers of a Pod, whose sandbox is made anew.
+    /// Stop all containers of a Pod and recreate its sandbox.
     StopPod { uid: String },
-    /// Show nothing more of an ended container.
+    /// Remove an exited container.
     Forget { uid: String, id: String },
 }
 
@@ -85,21 +84,20 @@ pub struct Kubelet {
     ledger: Ledger,
     /// By UID; a static Pod's is its hash.
     running: HashMap<String, Running>,
-    /// Static Pods that wait for the end of another one of their name. The first to come
-    /// is the first to start, whatever the others say.
+    /// Static Pods waiting for another Pod of the same name to stop. They start in arrival order.
     pending: Vec<Value>,
     /// Mirror Pods that the API has, by namespace/name.
     mirrors: HashMap<String, Value>,
-    /// Mirror Pods that are being made.
+    /// Mirror Pods that are being created.
     making: HashSet<String>,
-    /// Whether the API has told us of its Pods at all.
+    /// Whether the first Pod list has arrived from the API.
     listed: bool,
-    /// Whether the manifests have been read at all.
+    /// Whether the manifests have been read at least once.
     read: bool,
     next_ip: u8,
 }
 
-/// What the loop hears.
+/// The loop's input channels.
 pub struct Sources {
     pub files: mpsc::UnboundedReceiver<Vec<Value>>,
     pub changes: mpsc::UnboundedReceiver<Change>,
@@ -107,7 +105,7 @@ pub struct Sources {
     pub questions: mpsc::UnboundedReceiver<Question>,
 }
 
-/// The present as objects write it.
+/// The current time in RFC 3339 format.
 fn now() -> String {
     kube_api::time::rfc3339(jiff::Timestamp::now().as_second())
 }
@@ -138,7 +136,7 @@ impl Kubelet {
         }
     }
 
-    /// Runs for ever.
+    /// Runs forever.
     pub async fn run(mut self, mut sources: Sources) {
         let mut clear = tokio::time::interval(CLEAR_EVERY);
         loop {
@@ -187,7 +185,7 @@ impl Kubelet {
         }
     }
 
-    /// The static Pods are these and no others.
+    /// Replaces the set of static Pods.
     fn set_static(&mut self, pods: Vec<Value>) {
         let wanted: Vec<&str> = pods.iter().map(object::uid).collect();
         let unwanted: Vec<String> = self
@@ -255,7 +253,7 @@ impl Kubelet {
             _ => left.sandbox,
         };
         let running = Running {
-            // Conditions that hold as before keep their transition times.
+            // Unchanged conditions keep their transition times.
             status: object::at(&pod, "status").clone(),
             started_at: started_at.map_or_else(now, str::to_owned),
             pod,
@@ -271,7 +269,7 @@ impl Kubelet {
         self.running.insert(uid, running);
     }
 
-    /// An address of this node's Pod network that no Pod has.
+    /// Allocates a free address in this node's Pod CIDR.
     fn new_ip(&mut self) -> String {
         let given = self.node.borrow().pod_cidr.clone();
         let network = match given.ends_with(".0/24") {
@@ -289,7 +287,7 @@ impl Kubelet {
                 return ip;
             }
         }
-        // More Pods than a node takes (110) would be needed to get here.
+        // Not reached within a node's limit of 110 Pods.
         format!("{prefix}254")
     }
 
@@ -336,7 +334,7 @@ impl Kubelet {
         self.ledger.note(key, record);
     }
 
-    /// Brings a Pod's status on its way to the API.
+    /// Queues a Pod's status for the API.
     fn push(&self, key: &str) {
         let Some(one) = self.running.get(key) else {
             return;
@@ -366,7 +364,7 @@ impl Kubelet {
             if one.back {
                 self.start(one.pod, false);
             } else if !one.gone {
-                // Nothing of it runs: the API may forget it.
+                // All containers have stopped, so complete the deletion.
                 self.delete(&one.pod, key);
             }
             return;
@@ -406,7 +404,7 @@ impl Kubelet {
                     let uid = object::uid(&pod).to_owned();
                     let known = object::at(&pod, "status").clone();
                     self.apply(pod);
-                    // Whatever was told before may have been lost since.
+                    // The API may have lost earlier status updates.
                     if self
                         .running
                         .get(&uid)
@@ -433,7 +431,7 @@ impl Kubelet {
         }
     }
 
-    /// The API has no such Pod any more.
+    /// Stops a Pod that no longer exists in the API.
     fn vanished(&mut self, uid: &str) {
         if let Some(one) = self.running.get_mut(uid) {
             one.gone = true;
@@ -473,12 +471,12 @@ impl Kubelet {
         if edited {
             let _ = one.orders.send(Order::Update(Box::new(one.pod.clone())));
         }
-        // Somebody else wrote it: a controller, or a restored etcd.
+        // Detect a status that was overwritten by a controller or an etcd restore.
         let theirs = |what: &str| object::condition_true(&one.pod, what);
         let ours = serde_json::json!({ "status": one.status });
         let differs = object::text(&one.pod, "status.phase") != object::text(&ours, "status.phase")
             || theirs("Ready") != object::condition_true(&ours, "Ready");
-        // Until its worker has spoken, nothing is known here that the API does not know.
+        // Until the worker's first report, we know no more than the API.
         let stale = object::text(&one.pod, "status.phase") != "Pending";
         if differs && stale && !one.states.is_empty() {
             self.push(&uid);

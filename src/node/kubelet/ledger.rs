@@ -1,5 +1,5 @@
-//! What runs on this node, on disk: a kubelet that starts again takes its containers
-//! over instead of starting them twice, and `crictl` sees them while no kubelet runs.
+//! The ledger: an on-disk checkpoint of this node's Pods and containers. It lets a restarted
+//! kubelet adopt its containers, and `crictl` list them while the kubelet is down.
 
 use std::{
     collections::BTreeMap,
@@ -17,13 +17,13 @@ use crate::{
     state::{ContainerState, End, Phase},
 };
 
-/// Where the kubelet keeps it.
+/// The ledger's file.
 pub const PATH: &str = "/var/lib/kubelet/containers.json";
 
-/// How long what is left of a Pod that is gone can still be looked at.
+/// How long a deleted Pod's containers and logs are kept.
 const KEPT_SECONDS: i64 = 60;
 
-/// A Pod's sandbox, as runtimes call what its containers share.
+/// A Pod's sandbox, in the CRI's sense.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sandbox {
     /// 64 hexadecimal digits.
@@ -33,7 +33,7 @@ pub struct Sandbox {
     pub created_at: String,
 }
 
-/// A Pod and what its containers do.
+/// A Pod and the states of its containers.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Record {
     /// The Pod's metadata.
@@ -44,33 +44,33 @@ pub struct Record {
     /// RFC 3339.
     pub started_at: String,
     pub states: Vec<ContainerState>,
-    /// Seconds since 1970 at which the Pod was gone; 0 while it is here.
+    /// When the Pod was deleted, in seconds since 1970; 0 while it exists.
     #[serde(default)]
     pub gone_at: i64,
 }
 
-/// What is on disk.
+/// The file's contents.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Book {
     /// Which boot of the node wrote it.
     pub boot: String,
     /// By UID; a static Pod's is its hash.
     pub pods: BTreeMap<String, Record>,
-    /// Pods that are gone; the last to go comes last.
+    /// Deleted Pods, oldest first.
     #[serde(default)]
     pub gone: Vec<Record>,
 }
 
-/// The book and where it is.
+/// The open ledger.
 #[derive(Debug, Default)]
 pub struct Ledger {
     path: PathBuf,
     book: Book,
-    /// What an earlier kubelet noted and nobody asked for yet.
+    /// Pods from the previous kubelet that haven't been adopted yet.
     left: BTreeMap<String, Record>,
 }
 
-/// Tells one boot of the node from another: when its first process began.
+/// Identifies the node's current boot by the start time of its init.
 fn boot() -> String {
     let stat = fs::read_to_string("/proc/1/stat").unwrap_or_default();
     let after_name = stat.rsplit_once(')').map_or("", |(_, rest)| rest);
@@ -78,8 +78,8 @@ fn boot() -> String {
     began.to_owned()
 }
 
-/// The book at `path`; an empty one if there is none or it can't be read: containers
-/// that nobody claims are ended by [`Ledger::end_strays`].
+/// Reads the ledger. If it is missing or unreadable, returns an empty one; [`Ledger::end_strays`]
+/// then removes the unknown containers.
 pub fn read(path: &Path) -> Book {
     fs::read(path)
         .ok()
@@ -87,10 +87,10 @@ pub fn read(path: &Path) -> Book {
         .unwrap_or_default()
 }
 
-/// Takes an ended container out of the book at `path` while no kubelet keeps it.
+/// Marks an exited container as removed. Use this only while the kubelet is down.
 ///
 /// # Errors
-/// The book can't be written.
+/// The ledger can't be written.
 pub fn mark_removed(path: &Path, id: &str) -> std::io::Result<()> {
     let mut book = read(path);
     let records = book.pods.values_mut().chain(&mut book.gone);
@@ -114,7 +114,7 @@ fn write(path: &Path, book: &Value) -> std::io::Result<()> {
     fs::rename(&temporary, path)
 }
 
-/// How a container that the book says runs has ended; `None` if it runs.
+/// The exit of a container that the ledger lists as running; `None` if it really is running.
 pub fn end_of(state: &ContainerState, same_boot: bool) -> Option<End> {
     let Phase::Running { started_at } = &state.phase else {
         return None;
@@ -152,7 +152,7 @@ pub fn end_of(state: &ContainerState, same_boot: bool) -> Option<End> {
 }
 
 impl Ledger {
-    /// Reads what an earlier kubelet left.
+    /// Loads the previous kubelet's state.
     pub fn open(path: PathBuf) -> Self {
         let mut book = read(&path);
         let now = boot();
@@ -174,16 +174,16 @@ impl Ledger {
         Self { path, book, left }
     }
 
-    /// What an earlier kubelet noted of a Pod.
+    /// Claims the previous kubelet's record of a Pod.
     pub fn adopt(&mut self, uid: &str) -> Option<Record> {
         let record = self.left.remove(uid)?;
-        // Its containers are claimed from now on, also before their Pod is noted again.
+        // Claim the containers at once, before the worker's first report.
         self.book.pods.insert(uid.to_owned(), record.clone());
         Some(record)
     }
 
-    /// Ends what an earlier kubelet left and is still not claimed: of static Pods once
-    /// the files are read, of others once the API told its Pods.
+    /// Removes the previous kubelet's unclaimed Pods. Call it for static Pods once the manifests
+    /// are read, and for the others once the API has listed them.
     pub fn end_strays(&mut self, is_static: bool) {
         let unclaimed: Vec<String> = self
             .left
@@ -202,7 +202,7 @@ impl Ledger {
         self.save();
     }
 
-    /// Ends containers of which no book tells.
+    /// Removes containers that aren't in the ledger.
     fn end_unknown(&self) {
         let known: Vec<&str> = self
             .book
@@ -224,7 +224,7 @@ impl Ledger {
         }
     }
 
-    /// Notes a Pod as it is now.
+    /// Records a Pod's current state.
     pub fn note(&mut self, uid: &str, record: Record) {
         if self.book.pods.get(uid) != Some(&record) {
             self.book.pods.insert(uid.to_owned(), record);
@@ -232,7 +232,7 @@ impl Ledger {
         }
     }
 
-    /// The Pod is gone. What is left of its containers stays for a while.
+    /// Marks a Pod as deleted. Its exited containers are kept for a while.
     pub fn forget(&mut self, uid: &str) {
         if let Some(mut record) = self.book.pods.remove(uid) {
             record.gone_at = jiff::Timestamp::now().as_second();
@@ -241,7 +241,7 @@ impl Ledger {
         }
     }
 
-    /// Marks an ended container of a Pod that is gone as removed. Whether there is one.
+    /// Marks an exited container of a deleted Pod as removed. Returns whether it was found.
     pub fn remove_gone(&mut self, id: &str) -> bool {
         let Some(end) = self
             .book
@@ -257,7 +257,7 @@ impl Ledger {
         true
     }
 
-    /// Clears away what was kept long enough.
+    /// Removes the containers and logs of Pods that were deleted long enough ago.
     pub fn clear_gone(&mut self, now: i64) {
         let keep = |record: &Record| now - record.gone_at < KEPT_SECONDS;
         if self.book.gone.iter().all(keep) {
@@ -276,20 +276,20 @@ impl Ledger {
 
     fn save(&self) {
         let mut book = json!(self.book);
-        // Unclaimed ones stay in the book until it is known that nobody claims them.
+        // Keep unclaimed Pods until `end_strays` has dealt with them.
         for (uid, record) in &self.left {
             book["pods"][uid] = json!(record);
         }
         if let Err(error) = write(&self.path, &book) {
             crate::log::error(
-                "Could not remember containers",
+                "Failed to save container state",
                 &[("err", &error.to_string())],
             );
         }
     }
 }
 
-/// The end in `state` of the container with this id.
+/// The exit record in `state` for the container `id`.
 pub fn end_with_id<'a>(state: &'a mut ContainerState, id: &str) -> Option<&'a mut End> {
     if let Phase::Terminated(end) = &mut state.phase
         && end.container_id == id

@@ -1,7 +1,7 @@
-//! The kubelet: static Pods as real processes, the other Pods as far as labs need them,
-//! the Node and its lease.
+//! The kubelet: runs control plane containers as real processes, simulates other containers, and
+//! maintains the Node and its Lease.
 //!
-//! Never here: `clone(2)` and mounts; containers are the sandbox's.
+//! Namespaces and mounts are left to the `sandbox` crate.
 #![forbid(unsafe_code)]
 
 mod backoff;
@@ -42,10 +42,10 @@ use crate::{
     worker::Shared,
 };
 
-/// How long work that can't be put aside is waited for at the end.
+/// How long to wait for blocking tasks on exit.
 const LAST_LIMIT: Duration = Duration::from_secs(1);
 
-/// The network of a node's Pods: 10.244.N.0/24, N being the last part of its address.
+/// A node's Pod CIDR: 10.244.N.0/24, where N is the last octet of its address.
 fn pod_network(address: Ipv4Addr) -> String {
     format!("10.244.{}.0/24", address.octets()[3])
 }
@@ -86,7 +86,7 @@ pub fn run_kubelet(args: Vec<OsString>) -> ExitCode {
         }
     };
     let code = runtime.block_on(run(config));
-    // A container that is being started or removed must not hold up the end.
+    // A container that is being started or removed must not delay the exit.
     runtime.shutdown_timeout(LAST_LIMIT);
     code
 }
@@ -144,8 +144,8 @@ async fn run(config: Config) -> ExitCode {
     }
 }
 
-/// What the kubelet can't do without; its unit starts it again and again until it is
-/// there.
+/// Checks the client CA and loads the kubeconfig. On failure the kubelet exits, and its unit keeps
+/// restarting it.
 fn access(config: &Config) -> Result<kube_client::Config, String> {
     let stat = |path: &std::path::Path| std::fs::metadata(path).map_err(|error| go::errno(&error));
     if let Err(why) = stat(&config.client_ca)
@@ -160,9 +160,9 @@ fn access(config: &Config) -> Result<kube_client::Config, String> {
     if stat(&config.kubeconfig).is_err() {
         return Err(match &config.bootstrap_kubeconfig {
             Some(path) => {
-                let why = stat(path).err().unwrap_or_else(|| {
-                    "this kubelet has no way to ask for a certificate of its own".into()
-                });
+                let why = stat(path)
+                    .err()
+                    .unwrap_or_else(|| "this kubelet does not support TLS bootstrapping".into());
                 format!(
                     "failed to run Kubelet: unable to load bootstrap kubeconfig: stat {}: {why}",
                     path.display()

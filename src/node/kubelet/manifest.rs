@@ -1,4 +1,4 @@
-//! Static Pods: from a file's text to a Pod, and from a Pod to its mirror.
+//! Parses static Pod manifests and builds their mirror Pods.
 
 use kube_api::object;
 use serde_json::{Value, json};
@@ -10,10 +10,10 @@ pub const CONFIG_SOURCE: &str = "kubernetes.io/config.source";
 pub const CONFIG_SEEN: &str = "kubernetes.io/config.seen";
 pub const CONFIG_MIRROR: &str = "kubernetes.io/config.mirror";
 
-/// Reads the Pod of one file. `now` is when the file was seen, RFC 3339.
+/// Parses a manifest. `now` is when the file was seen, in RFC 3339 format.
 ///
 /// # Errors
-/// Why the file is no static Pod, in words for the log.
+/// A log message that says why the file isn't a valid static Pod.
 pub fn parse(file: &str, text: &str, node: &str, now: &str) -> Result<Value, String> {
     let mut documents = kube_api::yaml::parse_documents(text).map_err(|error| error.to_string())?;
     documents.retain(|document| !document.is_null());
@@ -42,8 +42,8 @@ pub fn parse(file: &str, text: &str, node: &str, now: &str) -> Result<Value, Str
     if !mistakes.is_empty() {
         return Err(format!("invalid pod: [{}]", mistakes.join(", ")));
     }
-    // What the text means, not how it is written: a new comment is no new Pod. The file's
-    // name belongs to it, so that two files with one text are two Pods.
+    // Hash the parsed Pod, so that editing a comment doesn't restart it. Include the file name, so
+    // that two identical files are two Pods.
     let mut digest = Sha256::new();
     digest.update(pod.to_string());
     digest.update(format!("host:{node}file:{file}"));
@@ -63,7 +63,7 @@ pub fn parse(file: &str, text: &str, node: &str, now: &str) -> Result<Value, Str
     object::set(&mut pod, "spec.nodeName", json!(node));
     object::set_default(&mut pod, "spec.restartPolicy", json!("Always"));
     object::set_default(&mut pod, "spec.terminationGracePeriodSeconds", json!(30));
-    // A static Pod tolerates whatever its node is tainted with.
+    // Static Pods tolerate all NoExecute taints.
     object::set_default(
         &mut pod,
         "spec.tolerations",
@@ -73,8 +73,7 @@ pub fn parse(file: &str, text: &str, node: &str, now: &str) -> Result<Value, Str
     Ok(pod)
 }
 
-/// What a Pod that is parsed lacks, in the words of its validation (Kubernetes 1.32
-/// `pkg/apis/core/validation`).
+/// A Pod's validation errors (Kubernetes 1.32 `pkg/apis/core/validation`).
 fn mistakes(pod: &Value) -> Vec<String> {
     let mut mistakes = Vec::new();
     let volumes: Vec<&str> = object::list(pod, "spec.volumes")
@@ -109,7 +108,7 @@ fn mistakes(pod: &Value) -> Vec<String> {
     mistakes
 }
 
-/// The object that shows a static Pod in the API.
+/// Builds the mirror Pod for a static Pod.
 pub fn mirror(pod: &Value, node_uid: &str) -> Value {
     let mut mirror = pod.clone();
     let node = object::text(pod, "spec.nodeName").to_owned();

@@ -1,4 +1,4 @@
-//! The Node object: registered, kept Ready, its lease renewed.
+//! Registers the Node, reports its status and renews its Lease.
 
 use std::time::Duration;
 
@@ -9,12 +9,12 @@ use tokio::sync::watch;
 
 use crate::config::Config;
 
-/// What the API says of this node.
+/// The fields of the Node object that the kubelet needs.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Known {
     /// Empty until the node is registered.
     pub uid: String,
-    /// The range of its Pods' addresses; empty if nobody gave one.
+    /// The Pod CIDR; empty if none is assigned.
     pub pod_cidr: String,
 }
 
@@ -23,9 +23,8 @@ const HEARTBEAT: Duration = Duration::from_secs(10);
 pub const KUBELET_VERSION: &str = "v1.32.4";
 pub const RUNTIME_VERSION: &str = "containerd://1.7.24";
 
-/// Registers the node, then keeps it known; tells what the API says of it when that changes. A node that
-/// somebody deletes afterwards stays away until the kubelet starts again, as with the
-/// real one.
+/// Registers the node, sends heartbeats, and publishes changes to `known`. As with the real
+/// kubelet, a deleted Node isn't registered again until the kubelet restarts.
 pub async fn run(client: Client, config: Config, known: watch::Sender<Known>) {
     let mut pause = Duration::from_millis(20);
     let mut registered = false;
@@ -38,8 +37,7 @@ pub async fn run(client: Client, config: Config, known: watch::Sender<Known>) {
                 tokio::time::sleep(HEARTBEAT).await;
                 continue;
             }
-            // The first tries come at once after each other, and an API that is just
-            // starting is no news.
+            // Don't log the first quick retries: the API server is probably still starting.
             Err(_) if failures < 30 => {}
             Err(error) => {
                 let node = config.node.as_str();
@@ -58,7 +56,7 @@ pub async fn run(client: Client, config: Config, known: watch::Sender<Known>) {
         failures += 1;
         tokio::time::sleep(pause).await;
         let longest = match failures > 60 {
-            // Enough for a learner to see that it tries, without filling the journal.
+            // Often enough for a student to notice, without flooding the journal.
             true => Duration::from_secs(10),
             false => Duration::from_secs(1),
         };
@@ -133,7 +131,7 @@ async fn renew_lease(
     }
 }
 
-/// Whether this machine runs a control plane, by its manifests.
+/// Whether this is a control plane node, judging by its taints and manifests.
 fn is_control_plane(config: &Config) -> bool {
     !config.taints.is_empty() || config.manifests.join("kube-apiserver.yaml").exists()
 }
@@ -173,7 +171,7 @@ fn registration(config: &Config) -> Value {
     node
 }
 
-/// The status; conditions that hold as before keep their transition times.
+/// The node's status. Unchanged conditions keep their transition times.
 fn status(config: &Config, old: &Value) -> Value {
     let now = kube_api::time::rfc3339(jiff::Timestamp::now().as_second());
     let condition = |kind: &str, holds: bool, reason: &str, message: &str| {

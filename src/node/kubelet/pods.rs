@@ -7,8 +7,8 @@ use tokio::sync::mpsc;
 
 pub use kube_client::Change;
 
-/// Tells of changes until the receiver is gone. An API that is away is tried again:
-/// often at first, then once a second.
+/// Sends changes until the receiver is dropped. While the API is down, retries with a back-off of
+/// up to one second.
 pub async fn watch(client: Client, node: String, changes: mpsc::UnboundedSender<Change>) {
     let query = format!("/api/v1/pods?fieldSelector=spec.nodeName%3D{node}");
     let mut pause = Duration::from_millis(20);

@@ -1,4 +1,4 @@
-//! Probes of containers that run for real.
+//! Startup, liveness and readiness probes for real containers.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use sandbox::{Exec, container::Container};
 use serde_json::Value;
 use tokio::{sync::mpsc, time::Instant};
 
-/// How long a new container is looked at often, at least, and how often that is.
+/// A new container is probed every `EAGER_PERIOD` for at least this long, or until it passes.
 const EAGER: Duration = Duration::from_secs(10);
 const EAGER_PERIOD: Duration = Duration::from_millis(25);
 
@@ -40,18 +40,18 @@ impl Kind {
     }
 }
 
-/// What a look has shown.
+/// The result of one probe.
 #[derive(Debug, Clone)]
 pub struct Verdict {
     pub kind: Kind,
     pub ok: bool,
-    /// Whether the probe's state is now that one: failure or success has come often enough.
+    /// Whether the success or failure threshold has been reached.
     pub decided: bool,
-    /// What the last failure said.
+    /// The failure message; empty on success.
     pub message: String,
 }
 
-/// A probe with its port as a number; it may be named after one of the container's.
+/// Resolves a probe's named port to a number.
 pub fn with_port(probe: &Value, container: &Value) -> Value {
     let mut probe = probe.clone();
     for action in ["httpGet", "tcpSocket"] {
@@ -69,8 +69,8 @@ pub fn with_port(probe: &Value, container: &Value) -> Value {
     probe
 }
 
-/// Probes until the receiver is gone; tells of each failure, and when success or failure
-/// has come often enough. A startup probe ends with its first success.
+/// Probes until the receiver is dropped. Reports every failure, and reaching the success threshold.
+/// A startup probe stops once it has succeeded.
 pub async fn run(
     kind: Kind,
     spec: Value,
@@ -89,8 +89,8 @@ pub async fn run(
     let failures_allowed = number("failureThreshold", 3);
     let successes_needed = number("successThreshold", 1);
     let delay = Duration::from_secs(number("initialDelaySeconds", 0));
-    // These nodes are up in a fraction of a second. Instead of sitting out the delay, a
-    // startup or readiness probe looks often during it, and a failure does not count yet.
+    // Our containers start in a fraction of a second. So startup and readiness probes poll quickly
+    // during the initial delay instead of waiting it out, and ignore failures meanwhile.
     let eager_until = Instant::now() + delay.max(EAGER);
     if kind == Kind::Liveness {
         tokio::time::sleep(delay).await;
@@ -140,7 +140,7 @@ pub async fn run(
     }
 }
 
-/// What the kubelet says of a look that did not end in time.
+/// The real kubelet's message for a probe that timed out.
 fn too_slow(spec: &Value, address: &str, limit: Duration) -> String {
     if let Some(get) = spec.get("httpGet") {
         let url = url(get, address);
@@ -162,7 +162,7 @@ fn too_slow(spec: &Value, address: &str, limit: Duration) -> String {
     )
 }
 
-/// Host and port of an action that may name another host than the Pod's.
+/// The `host:port` of a probe action. The host defaults to `address`.
 fn socket(action: &Value, address: &str) -> String {
     let host = match object::text(action, "host") {
         "" => address,
@@ -210,7 +210,7 @@ async fn once(spec: &Value, address: &str, container_id: &str) -> Result<(), Str
             }
         }
     } else {
-        Err("the probe names no action that this kubelet knows: httpGet, tcpSocket, exec".into())
+        Err("unsupported probe: this kubelet supports httpGet, tcpSocket and exec".into())
     }
 }
 

@@ -1,9 +1,8 @@
-//! What a container that is only said to run has written to its log.
+//! Startup logs for simulated containers.
 
 use crate::image;
 
-/// The log, in the CRI's format, of a container that started at `now`; empty for programs
-/// that say nothing when they start.
+/// The log, in CRI format, of a container that started at `now`; empty for unknown images.
 pub fn log(image: &str, now: jiff::Timestamp) -> String {
     let utc = now.to_zoned(jiff::tz::TimeZone::UTC);
     let lines: Vec<String> = match image::repository(image) {
@@ -40,7 +39,7 @@ pub fn log(image: &str, now: jiff::Timestamp) -> String {
         _ => Vec::new(),
     };
     let stamp = utc.strftime("%Y-%m-%dT%H:%M:%S.%9fZ").to_string();
-    // What programs call notices goes to the stream of errors.
+    // nginx and httpd log their notices to standard error.
     let stream = if image::repository(image) == "redis" {
         "stdout"
     } else {

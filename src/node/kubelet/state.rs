@@ -1,5 +1,4 @@
-//! What a Pod's containers are doing, and the Pod's status that follows from it.
-//! Pure: the clock is an argument.
+//! Container states, and the Pod status derived from them. No IO: the time is an argument.
 
 use kube_api::object;
 use serde::{Deserialize, Serialize};
@@ -8,7 +7,7 @@ use serde_json::{Value, json};
 /// How a container ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct End {
-    /// 128+N when signal N ended it, as runtimes tell it.
+    /// 128+N if it was killed by signal N.
     pub exit_code: i32,
     /// `Completed`, `Error`, `StartError`…
     pub reason: String,
@@ -19,7 +18,7 @@ pub struct End {
     pub container_id: String,
     /// Which run of the container it was; the first is 0.
     pub attempt: u32,
-    /// Somebody removed what was left of it.
+    /// Whether it was removed with `crictl`.
     #[serde(default)]
     pub removed: bool,
 }
@@ -72,7 +71,7 @@ impl ContainerState {
         matches!(self.phase, Phase::Running { .. })
     }
 
-    /// Whether it is an init container that has done its work.
+    /// Whether it has exited successfully, as an init container must.
     pub fn is_done(&self) -> bool {
         matches!(&self.phase, Phase::Terminated(end) if end.exit_code == 0)
     }
@@ -144,7 +143,7 @@ pub fn full_image(image: &str) -> String {
     }
 }
 
-/// A digest that stands for the image; the same on every node.
+/// A fake digest, derived from the image's name so that all nodes agree.
 pub fn image_id(image: &str) -> String {
     use sha2::{Digest, Sha256};
     let full = full_image(image);
@@ -156,7 +155,7 @@ pub fn image_id(image: &str) -> String {
     format!("{repository}@sha256:{digest}")
 }
 
-/// Facts of a Pod that are no container's.
+/// The Pod-level inputs to its status.
 #[derive(Debug, Clone, Default)]
 pub struct PodFacts {
     pub host_ip: String,
@@ -188,7 +187,7 @@ pub fn phase(pod: &Value, containers: &[ContainerState]) -> &'static str {
             (Phase::Running { .. }, _) => running += 1,
             (Phase::Terminated(end), _) if end.exit_code == 0 => succeeded += 1,
             (Phase::Terminated(_), _) => failed += 1,
-            // One that waits to be started again counts as running.
+            // A container waiting to restart counts as running.
             (Phase::Waiting { .. }, Some(_)) => running += 1,
             (Phase::Waiting { .. }, None) => waiting += 1,
         }
@@ -205,8 +204,7 @@ pub fn phase(pod: &Value, containers: &[ContainerState]) -> &'static str {
     }
 }
 
-/// The status that the API shows for the Pod. `old` is the status before, whose
-/// transition times stay where a condition did not change.
+/// Computes a Pod's status. Conditions that are unchanged from `old` keep their transition times.
 pub fn status(pod: &Value, containers: &[ContainerState], facts: &PodFacts, old: &Value) -> Value {
     let phase = phase(pod, containers);
     let done = matches!(phase, "Succeeded" | "Failed");

@@ -1,5 +1,4 @@
-//! Brings Pods' statuses to the API: the newest of each Pod, again and again until it is
-//! there.
+//! Writes the latest status of each Pod to the API, retrying on failure.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -7,7 +6,7 @@ use kube_client::Client;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
-/// A status that is to be known.
+/// A pending status update.
 #[derive(Debug)]
 pub struct Push {
     /// `/api/v1/namespaces/<ns>/pods/<name>`.
@@ -32,7 +31,7 @@ pub async fn run(client: Client, mut pushes: mpsc::UnboundedReceiver<Push>) {
         while let Some((path, push)) = waiting.pop_first() {
             let patch = json!({ "metadata": { "uid": push.uid }, "status": push.status });
             let result = client.patch_path(&format!("{path}/status"), &patch).await;
-            // The server refused it for good: the Pod is gone, or is another one.
+            // Don't retry a client error: the Pod was deleted or replaced.
             let settled = result.as_ref().is_ok_and(|_| true)
                 || result
                     .as_ref()

@@ -1,4 +1,4 @@
-//! hostPath volumes: what the `type` demands, and where a container sees them.
+//! hostPath volumes: type checks and bind mounts.
 
 use std::{fs, io, path::Path};
 
@@ -6,12 +6,10 @@ use kube_api::object;
 use sandbox::container::Bind;
 use serde_json::Value;
 
-/// The binds of one container of a Pod. Directories and files that a `type` says may be
-/// made are made.
+/// A container's bind mounts. Creates missing paths if the volume's `type` allows it.
 ///
 /// # Errors
-/// What the kubelet's event says about a volume that is not as its `type` demands, or of
-/// a kind that this kubelet does not know.
+/// The event message for a volume that fails its type check or isn't a hostPath.
 pub fn binds(pod: &Value, container: &Value) -> Result<Vec<Bind>, String> {
     let mut binds = Vec::new();
     for mount in object::list(container, "volumeMounts") {
@@ -21,13 +19,13 @@ pub fn binds(pod: &Value, container: &Value) -> Result<Vec<Bind>, String> {
             .find(|volume| object::text(volume, "name") == name)
         else {
             return Err(format!(
-                "volumeMounts name {name:?} is no volume of the pod"
+                "volumeMounts name {name:?} does not match any volume of the pod"
             ));
         };
         if volume.get("hostPath").is_none() {
             return Err(format!(
                 "MountVolume.SetUp failed for volume \"{name}\" : only hostPath volumes can be \
-                 mounted into containers that run for real"
+                 mounted into containers that are not simulated"
             ));
         }
         let path = object::text(volume, "hostPath.path");
@@ -36,7 +34,7 @@ pub fn binds(pod: &Value, container: &Value) -> Result<Vec<Bind>, String> {
         })?;
         let sub_path = object::text(mount, "subPath");
         binds.push(Bind {
-            // Joining nothing would append a slash, which a file does not take.
+            // Joining an empty path would append a slash, which is invalid for a file.
             host_path: match sub_path {
                 "" => path.into(),
                 below => Path::new(path).join(below),
@@ -53,7 +51,7 @@ fn check(path: &str, kind: &str) -> Result<(), String> {
     let found = fs::metadata(path);
     let failed = |what: &str| format!("hostPath type check failed: {path} is not {what}");
     match kind {
-        // No demand; but a bind needs something, and runtimes make a directory.
+        // No type check, but a bind mount needs a source, so runtimes create a directory.
         "" if found.is_err() => make(fs::create_dir_all(path), path),
         "" => Ok(()),
         "DirectoryOrCreate" if found.is_err() => make(fs::create_dir_all(path), path),

@@ -1,5 +1,4 @@
-//! One Pod on this node: starts its containers, starts them again, stops them, and
-//! tells what they do.
+//! The Pod worker: starts, restarts and stops one Pod's containers, and reports their states.
 
 mod ending;
 mod launch;
@@ -21,32 +20,32 @@ use crate::{
     state::{ContainerState, End, Phase},
 };
 
-/// What a Pod is told.
+/// A command from the sync loop to a worker.
 #[derive(Debug)]
 pub enum Order {
     /// Stop. The grace period in seconds; `None` is the Pod's own.
     Stop { grace: Option<u64> },
     /// Stop one container with a grace period; it may start again after that.
     StopContainer { name: String, grace: u64 },
-    /// Show nothing more of an ended container, and do not wait because of it.
+    /// Remove an exited container and reset its back-off.
     Forget { id: String },
-    /// Stop all containers and start them at once: their sandbox is a new one.
+    /// Restart all containers at once, because their sandbox was recreated.
     Remake,
     /// The Pod was edited.
     Update(Box<Value>),
 }
 
-/// What a Pod tells.
+/// A message to the sync loop.
 #[derive(Debug)]
 pub enum Told {
-    /// Something changed.
+    /// The containers' states have changed.
     States {
         key: String,
         states: Vec<ContainerState>,
     },
-    /// It is stopped and nothing of it runs.
+    /// All of the Pod's containers have stopped.
     Stopped { key: String },
-    /// The API was asked for a mirror Pod; whether that must be done again.
+    /// An attempt to create a mirror Pod has finished; `again` asks for a retry.
     MirrorMade { name: String, again: bool },
 }
 
@@ -61,7 +60,7 @@ pub struct Shared {
     pub address: String,
 }
 
-/// What happens to a container.
+/// A container's exit or probe result.
 enum Happened {
     Ended {
         name: String,
@@ -79,13 +78,13 @@ struct Slot {
     spec: Value,
     state: ContainerState,
     backoff: BackOff,
-    /// Waits between tries to mount or to pull.
+    /// The back-off for failed mounts and pulls.
     retry: BackOff,
-    /// When the image is asked for again.
+    /// When to retry the image pull.
     pull_at: Option<Instant>,
-    /// Whether its turn has come at all.
+    /// Whether its first start has been scheduled.
     begun: bool,
-    /// When it may start; `None` while it runs or shall not start again.
+    /// When to start it; `None` while it is running or if it won't restart.
     start_at: Option<Instant>,
     began: Instant,
     probes: Vec<JoinHandle<()>>,
@@ -120,12 +119,12 @@ struct Worker {
     slots: BTreeMap<usize, Slot>,
     shared: Shared,
     happened: mpsc::Sender<Happened>,
-    /// Nothing starts any more.
+    /// Whether the Pod is terminating, which prevents restarts.
     stopping: bool,
 }
 
-/// Runs a Pod until it is told to stop. `key` names it in what is told. `adopted` is what
-/// an earlier kubelet knew of its containers.
+/// Runs a Pod until it is told to stop. `key` identifies it in messages; `adopted` holds the
+/// container states from the previous kubelet.
 pub async fn run(
     key: String,
     pod: Value,
@@ -170,7 +169,7 @@ pub async fn run(
                     worker.stop(grace, &mut happenings).await;
                     return;
                 }
-                // The kubelet itself ended; its containers stay.
+                // The kubelet is exiting. Leave the containers running.
                 None => return,
             },
             Some(what) = happenings.recv() => worker.handle(what),
@@ -195,7 +194,7 @@ fn slots(pod: &Value) -> BTreeMap<usize, Slot> {
     slots.into_iter().enumerate().collect()
 }
 
-/// The present as objects write it.
+/// The current time in RFC 3339 format.
 fn now() -> String {
     kube_api::time::rfc3339(jiff::Timestamp::now().as_second())
 }
@@ -219,7 +218,7 @@ impl Worker {
             .record(&self.pod, container, kind, reason, message);
     }
 
-    /// Init containers one after the other, then all others at once.
+    /// Schedules the init containers one at a time, then all others together.
     fn advance(&mut self) {
         let now = Instant::now();
         let begin = |slot: &mut Slot| {
@@ -258,7 +257,7 @@ impl Worker {
         }
     }
 
-    /// Goes on with what an earlier kubelet knew of a container.
+    /// Takes over a container from the previous kubelet.
     fn adopt(&mut self, state: ContainerState) {
         let name = state.name.clone();
         let Some((&index, slot)) = self
@@ -295,7 +294,7 @@ impl Worker {
         });
     }
 
-    /// Starts the probes whose turn it is in the container's present state.
+    /// Starts the startup probe or, once that has passed, the liveness and readiness probes.
     fn start_probes(&mut self, index: usize) {
         let happened = self.happened.clone();
         let Some(slot) = self.slots.get_mut(&index) else {
@@ -326,7 +325,7 @@ impl Worker {
                 let Phase::Running { started_at } = &slot.state.phase else {
                     return;
                 };
-                // Without a shim nobody knows how it ended.
+                // If the shim is gone, the exit code is unknown.
                 let code = exited.map_or(137, |exited| exited.code);
                 let end = End {
                     exit_code: code,

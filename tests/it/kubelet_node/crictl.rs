@@ -1,4 +1,4 @@
-//! `crictl`, in the ways in which it is asked.
+//! `crictl`'s commands, filters and output formats.
 
 use super::{on_control_plane, section};
 
@@ -183,7 +183,7 @@ const CRICTL: [(&str, &[&str]); 44] = [
     (
         "crictl pull nginx; echo \"left $?\"",
         &[
-            "crictl pull is not part of kubedrill: its images need no registry",
+            "crictl pull is not part of kubedrill: there is no registry",
             "left 1",
         ],
     ),

@@ -1,4 +1,4 @@
-//! Probes that fail, and what becomes of their containers.
+//! Failing probes and their effect on containers.
 
 use super::{on_control_plane, section};
 

@@ -1,5 +1,5 @@
-//! What is set for the kubelet and the control plane, rightly and wrongly: flags, the kubelet's
-//! file, what kubeadm leaves on the disk.
+//! Valid and invalid settings for the kubelet and the control plane: flags, the kubelet's
+//! configuration file, and kubeadm's files.
 
 use super::{on_control_plane, section};
 
@@ -142,7 +142,7 @@ fn what_kubeadm_leaves_on_the_disk_is_there() {
     let missing = section(&text, "missing");
     assert!(
         missing.contains("MISSING! certificate for serving the Kubernetes API\nleft 0\n")
-            && missing.contains("looks at /etc/kubernetes/pki alone")
+            && missing.contains("only supports /etc/kubernetes/pki")
             && missing.ends_with("left 1\n"),
         "{missing}"
     );

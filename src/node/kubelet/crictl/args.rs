@@ -1,4 +1,4 @@
-//! Flags as crictl takes them: `--name value`, `--name=value`, `-n value`, `-aq`.
+//! Parses crictl's flags: `--name value`, `--name=value`, `-n value`, `-aq`.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ pub struct Flag {
 }
 
 impl Flag {
-    /// A flag that is there or not; a space for no short name.
+    /// A boolean flag. `short` is a space if there is no short form.
     pub const fn switch(name: &'static str, short: char) -> Self {
         Self {
             name,
@@ -31,7 +31,7 @@ impl Flag {
 }
 
 impl Flag {
-    /// As a help text lists it.
+    /// The flag's line in the help text.
     pub fn line(&self) -> String {
         let value = if self.takes_value { " value" } else { "" };
         match self.short {
@@ -41,19 +41,19 @@ impl Flag {
     }
 }
 
-/// What a command was given.
+/// A command's parsed arguments.
 #[derive(Debug, Default)]
 pub struct Args {
     flags: BTreeMap<&'static str, String>,
-    /// What is no flag.
+    /// The positional arguments.
     pub rest: Vec<String>,
 }
 
 impl Args {
-    /// With `stop`, the first word that is no flag ends the flags.
+    /// Parses `words`. With `stop`, flags end at the first positional argument.
     ///
     /// # Errors
-    /// A flag that is not known, or one without its value.
+    /// A flag is unknown or lacks its value.
     pub fn parse(words: Vec<String>, known: &[Flag], stop: bool) -> Result<Self, String> {
         let mut args = Self::default();
         let mut words = words.into_iter();

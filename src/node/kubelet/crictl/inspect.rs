@@ -23,7 +23,7 @@ pub const INSPECT: &[Flag] = &[
     Flag::value("template", ' '),
 ];
 
-/// Prints one, or a list of several; as a table in crictl's way of saying so.
+/// Prints one object or a list. `table` formats an object for `-o table`.
 fn inspected(
     args: &Args,
     mut found: Vec<Value>,
@@ -88,11 +88,11 @@ pub fn info(words: Vec<String>) -> Result<ExitCode, Fatal> {
         "config": { "containerdEndpoint": super::SOCKET, "containerdRootDir": "/var/lib/containerd" },
         "status": { "conditions": [condition("RuntimeReady"), condition("NetworkReady")] },
     });
-    // It has no table: JSON is the default there.
+    // `info` has no table format, so it falls back to JSON.
     inspected(&args, vec![info], kube_api::gofmt::json_pretty)
 }
 
-/// Labels and annotations below each other.
+/// Lists the labels, then the annotations.
 fn maps(status: &Value) -> String {
     let mut text = String::new();
     for (head, key) in [("Labels", "labels"), ("Annotations", "annotations")] {
@@ -108,7 +108,7 @@ fn maps(status: &Value) -> String {
     text
 }
 
-/// What `-o table` says of a container (cri-tools 1.32 `outputContainerStatusTable`).
+/// The `-o table` output for a container (cri-tools 1.32 `outputContainerStatusTable`).
 fn container_table(inspected: &Value) -> String {
     let status = &inspected["status"];
     let text = |path: &str| object::text(status, path);
@@ -134,7 +134,7 @@ fn container_table(inspected: &Value) -> String {
     lines.join("\n") + "\n" + &maps(status)
 }
 
-/// What `-o table` says of a Pod (cri-tools 1.32 `outputPodSandboxStatusTable`).
+/// The `-o table` output for a Pod (cri-tools 1.32 `outputPodSandboxStatusTable`).
 fn pod_table(inspected: &Value) -> String {
     let status = &inspected["status"];
     let text = |path: &str| object::text(status, path);

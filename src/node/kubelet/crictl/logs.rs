@@ -1,4 +1,4 @@
-//! `crictl logs`: from the file that the runtime writes.
+//! `crictl logs`: prints a container's log file.
 
 use std::{
     fs::File,
@@ -23,7 +23,7 @@ pub const FLAGS: &[Flag] = &[
     Flag::value("limit-bytes", ' '),
 ];
 
-/// How often a file that is followed is looked at.
+/// The polling interval for `--follow`.
 const LOOK: Duration = Duration::from_millis(100);
 
 pub fn run(view: &View, words: Vec<String>) -> Result<ExitCode, Fatal> {
@@ -55,7 +55,7 @@ pub fn run(view: &View, words: Vec<String>) -> Result<ExitCode, Fatal> {
                 .map_err(|_| format!("invalid value {text:?} for flag -tail: parse error"))?,
         ),
     };
-    // Somebody who stops reading ends it, and that is no error.
+    // A closed pipe is not an error.
     let _ = show(entry, tail, args.has("timestamps"), args.has("follow"));
     Ok(ExitCode::SUCCESS)
 }
@@ -94,7 +94,7 @@ fn show(entry: &Entry, tail: Option<usize>, timestamps: bool, follow: bool) -> s
         return Ok(());
     }
     loop {
-        // Looked at first, so that what it said last is still read.
+        // Check before reading, so that the container's final output isn't missed.
         let runs = View::read()
             .container(&entry.id)
             .is_ok_and(|now| now.state == State::Running);

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::view::{Entry, pod_labels};
 use crate::{ledger::Record, state};
 
-/// An RFC 3339 time in nanoseconds since 1970, as a string.
+/// Converts an RFC 3339 time to nanoseconds since 1970, as a string.
 fn nanos(time: &str) -> String {
     let seconds = kube_api::time::parse(time).unwrap_or(0);
     (i128::from(seconds) * 1_000_000_000).to_string()
@@ -27,7 +27,7 @@ fn annotations(entry: &Entry) -> Value {
     })
 }
 
-/// One of ListContainersResponse.
+/// An item of ListContainersResponse.
 pub fn container(entry: &Entry) -> Value {
     json!({
         "annotations": annotations(entry),
@@ -45,7 +45,7 @@ pub fn container(entry: &Entry) -> Value {
     })
 }
 
-/// One of ListPodSandboxResponse.
+/// An item of ListPodSandboxResponse.
 pub fn pod(record: &Record) -> Value {
     let metadata = &record.metadata;
     json!({
@@ -84,10 +84,10 @@ pub fn sandbox_state(record: &Record) -> &'static str {
     }
 }
 
-/// What containerd calls the way in which it runs containers.
+/// containerd's default runtime type.
 const RUNTIME: &str = "io.containerd.runc.v2";
 
-/// What `inspect` prints of one container.
+/// The output of `inspect` for one container.
 pub fn inspect(entry: &Entry) -> Value {
     let running = sandbox::container::Container::open(&entry.id).ok();
     let spec = running.as_ref().and_then(|one| one.spec().ok());
@@ -149,7 +149,7 @@ pub fn inspect(entry: &Entry) -> Value {
     })
 }
 
-/// What `inspectp` prints of one Pod.
+/// The output of `inspectp` for one Pod.
 pub fn inspect_pod(record: &Record) -> Value {
     let mut status = pod(record);
     status["network"] = json!({ "additionalIps": [], "ip": record.pod_ip });

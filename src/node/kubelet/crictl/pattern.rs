@@ -1,15 +1,15 @@
-//! Regular expressions, by which `crictl` filters names as Go's `regexp` does: the syntax is
-//! that of RE2, and no expression takes long.
+//! Regular expressions for `crictl`'s name filters. Like Go's `regexp`, they use RE2 syntax and
+//! match in linear time.
 
 use regex_lite::Regex;
 
-/// A regular expression that a name is searched for.
+/// A regular expression to match names against.
 #[derive(Debug)]
 pub struct Pattern(Regex);
 
 impl Pattern {
     /// # Errors
-    /// It is no regular expression.
+    /// `text` is not a valid regular expression.
     pub fn parse(text: &str) -> Result<Self, String> {
         match Regex::new(text) {
             Ok(regex) => Ok(Self(regex)),
@@ -17,7 +17,7 @@ impl Pattern {
         }
     }
 
-    /// Whether the name has it anywhere.
+    /// Whether the pattern matches anywhere in `name`.
     pub fn is_in(&self, name: &str) -> bool {
         self.0.is_match(name)
     }

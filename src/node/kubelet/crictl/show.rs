@@ -33,7 +33,7 @@ pub const LIST: &[Flag] = &[
     Flag::value("label", ' '),
 ];
 
-/// In the form that `-o` asks for; `None` is a table.
+/// Formats `value` as `-o` requests; `None` if it asks for a table.
 pub fn structured(args: &Args, value: &Value) -> Result<Option<String>, Fatal> {
     match args.value("output") {
         None | Some("" | "table") => Ok(None),
@@ -43,12 +43,12 @@ pub fn structured(args: &Args, value: &Value) -> Result<Option<String>, Fatal> {
     }
 }
 
-/// The regular expression that a flag brings; without one everything matches.
+/// The regular expression in a flag. Without the flag, everything matches.
 fn pattern(args: &Args, flag: &str) -> Result<Pattern, Fatal> {
     Pattern::parse(args.value(flag).unwrap_or_default())
 }
 
-/// `key=value` or `key` against labels.
+/// Matches `key=value` or `key` against labels.
 fn labelled(wanted: Option<&str>, labels: &Value) -> bool {
     let Some(wanted) = wanted else { return true };
     match wanted.split_once('=') {
@@ -63,7 +63,7 @@ pub fn ps(view: &View, words: Vec<String>) -> Result<ExitCode, Fatal> {
         None if args.has("all") || args.has("latest") || args.value("last").is_some() => None,
         None | Some("running") => Some(State::Running),
         Some("exited") => Some(State::Exited),
-        // Nothing of ours is ever seen in these states.
+        // Our containers are never in these states.
         Some("created" | "unknown") => return print(&listing(&args, &[])?),
         Some(_) => {
             return Err("--state should be one of created, running, exited or unknown".into());
@@ -220,7 +220,7 @@ pub fn pods(view: &View, words: Vec<String>) -> Result<ExitCode, Fatal> {
     print(&table(&rows))
 }
 
-/// Sizes as registries give them; others are said to have a middling one.
+/// The registry sizes of well-known images in bytes, and 30 MiB for any other.
 fn image_size(image: &str) -> u64 {
     match crate::image::repository(image) {
         "etcd" => 57_680_541,

@@ -1,5 +1,5 @@
-//! `stop`, `rm`, `stopp`, `rmp`. Real containers are ended here; the kubelet, if it runs,
-//! sees that and does what the Pod's policy says. Of simulated ones only it knows.
+//! `stop`, `rm`, `stopp`, `rmp`. Real containers are signalled directly; a running kubelet notices
+//! and applies the restart policy. Simulated containers can be stopped only by the kubelet.
 
 use std::{
     io::{BufRead, BufReader, Write},
@@ -31,7 +31,7 @@ pub const REMOVE: &[Flag] = &[
     Flag::switch("keep-logs", ' '),
 ];
 
-/// How long an end may take that was forced.
+/// How long to wait for a killed container to exit.
 const LONGEST: Duration = Duration::from_secs(10);
 
 /// Asks the kubelet for something that only it can do.
@@ -59,7 +59,7 @@ fn wait_for(mut done: impl FnMut() -> bool, limit: Duration) -> bool {
     false
 }
 
-/// Ends a container; returns when its end is known.
+/// Stops a container and waits until it shows as exited.
 fn end(entry: &Entry, grace: u64) -> Result<(), Fatal> {
     if entry.state != State::Running {
         return Ok(());
@@ -86,7 +86,7 @@ fn end(entry: &Entry, grace: u64) -> Result<(), Fatal> {
             "uid": entry.pod_text("uid"),
         }))?;
     }
-    // Until the book has it, the next look would still see it run.
+    // Wait for the ledger, or the next command would still show the container running.
     let noted = || {
         View::read()
             .container(&entry.id)
@@ -96,13 +96,13 @@ fn end(entry: &Entry, grace: u64) -> Result<(), Fatal> {
     Ok(())
 }
 
-/// Takes an ended container out of the book.
+/// Removes an exited container from the ledger.
 fn forget(entry: &Entry) -> Result<(), Fatal> {
     let id = &entry.id;
     let asked = ask(&json!({ "do": "forget", "id": id, "uid": entry.pod_text("uid") }));
     let gone = || View::read().container(id).is_err();
     if asked.is_ok() {
-        // The kubelet may still have to note the end: it is asked again until it has.
+        // The kubelet may not have recorded the exit yet, so retry until it has.
         wait_for(
             || {
                 let again = json!({ "do": "forget", "id": id, "uid": entry.pod_text("uid") });
@@ -165,7 +165,7 @@ pub fn rm(view: &View, words: Vec<String>) -> Result<ExitCode, Fatal> {
 fn stop_pod(view: &View, pod: &Record) -> Result<(), Fatal> {
     let uid = object::text(&pod.metadata, "uid");
     let of_pod = |entry: &&Entry| entry.pod.sandbox.id == pod.sandbox.id;
-    // With a kubelet there is a new sandbox; without one the containers just end.
+    // A running kubelet recreates the sandbox; otherwise the containers just stop.
     let asked = ask(&json!({ "do": "stop-pod", "uid": uid }));
     for entry in view.containers.iter().filter(of_pod) {
         let simulated = image::classify(&entry.image) != Image::Real;

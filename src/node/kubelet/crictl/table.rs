@@ -1,6 +1,6 @@
 //! Tables and numbers as crictl prints them.
 
-/// Columns of at least 20 letters, three spaces apart (cri-tools 1.32
+/// Columns at least 20 characters wide, three spaces apart (cri-tools 1.32
 /// `cmd/crictl/display.go`).
 pub fn table(rows: &[Vec<String>]) -> String {
     let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
@@ -44,7 +44,7 @@ pub fn ago(seconds: i64) -> String {
     format!("{words} ago")
 }
 
-/// Bytes with three digits (docker/go-units 0.5 `size.go`).
+/// A size with three significant digits (docker/go-units 0.5 `size.go`).
 pub fn size(bytes: u64) -> String {
     let mut size = bytes as f64;
     let mut units = ["B", "kB", "MB", "GB"].into_iter();

@@ -1,4 +1,4 @@
-//! The book as runtimes see it: sandboxes and containers.
+//! The ledger from a runtime's point of view: sandboxes and containers.
 
 use std::path::PathBuf;
 
@@ -10,7 +10,7 @@ use crate::{
     state::{End, Phase},
 };
 
-/// What a runtime says a container does.
+/// A container's CRI state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum State {
     Running,
@@ -38,7 +38,7 @@ impl State {
 pub struct Entry {
     pub id: String,
     pub name: String,
-    /// As the Pod names it.
+    /// As written in the Pod's spec.
     pub image: String,
     pub attempt: u32,
     pub state: State,
@@ -54,10 +54,10 @@ impl Entry {
         object::text(&self.pod.metadata, key)
     }
 
-    /// When it was made, in seconds since 1970.
+    /// When it was created, in seconds since 1970.
     pub fn created(&self) -> i64 {
         let time = match &self.end {
-            // One that never started was made when it ended.
+            // If it never started, use the time at which it failed.
             Some(end) if end.started_at.starts_with("1970") => &end.finished_at,
             _ => &self.started_at,
         };
@@ -70,7 +70,7 @@ impl Entry {
             .join(format!("{}.log", self.attempt))
     }
 
-    /// The image's own id, as a runtime numbers it.
+    /// The image ID, as a runtime reports it.
     pub fn image_id(&self) -> String {
         let full = crate::state::image_id(&self.image);
         full.rsplit_once('@')
@@ -78,7 +78,7 @@ impl Entry {
     }
 }
 
-/// Everything that is on this node.
+/// All Pods and containers on this node.
 #[derive(Debug, Default)]
 pub struct View {
     pub pods: Vec<Record>,
@@ -87,8 +87,8 @@ pub struct View {
 }
 
 impl View {
-    /// Reads the kubelet's book. What it says to run is looked at, because the kubelet
-    /// may not be there to note an end.
+    /// Reads the ledger and checks that its running containers are still alive, since the kubelet
+    /// may be down.
     pub fn read() -> Self {
         Self::of(ledger::read(ledger::PATH.as_ref()))
     }
@@ -103,10 +103,10 @@ impl View {
         Self { pods, containers }
     }
 
-    /// The container whose id begins so.
+    /// The first container whose ID starts with `id`.
     ///
     /// # Errors
-    /// What the runtime says if there is none, or more than one.
+    /// The runtime's message if there is none.
     pub fn container(&self, id: &str) -> Result<&Entry, String> {
         let mut found = self
             .containers
@@ -120,10 +120,10 @@ impl View {
         })
     }
 
-    /// The Pod whose sandbox' id begins so.
+    /// The first Pod whose sandbox ID starts with `id`.
     ///
     /// # Errors
-    /// What the runtime says if there is none.
+    /// The runtime's message if there is none.
     pub fn pod(&self, id: &str) -> Result<&Record, String> {
         self.pods
             .iter()
@@ -137,7 +137,7 @@ impl View {
     }
 }
 
-/// The runs of a Pod's containers that can still be looked at.
+/// The current and previous run of each of a Pod's containers, unless removed.
 fn entries(pod: &Record) -> Vec<Entry> {
     let mut entries = Vec::new();
     for state in &pod.states {
@@ -172,7 +172,7 @@ fn entries(pod: &Record) -> Vec<Entry> {
     entries
 }
 
-/// The labels that the kubelet gives to what belongs to a Pod.
+/// The labels that the kubelet puts on a Pod's sandbox and containers.
 pub fn pod_labels(metadata: &Value) -> Value {
     serde_json::json!({
         "io.kubernetes.pod.name": object::text(metadata, "name"),

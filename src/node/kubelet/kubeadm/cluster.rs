@@ -1,4 +1,4 @@
-//! What `kubeadm` says while it looks for the cluster's configuration (kubeadm 1.32
+//! The messages that `kubeadm` prints while loading the cluster's configuration (kubeadm 1.32
 //! `cmd/certs.go`, `util/config/cluster.go`).
 
 use std::{path::Path, time::Duration};
@@ -10,12 +10,11 @@ use super::{VERSION, line::Line};
 const ADMIN: &str = "/etc/kubernetes/admin.conf";
 const CONFIG_MAP: &str = "/api/v1/namespaces/kube-system/configmaps/kubeadm-config";
 
-/// kubeadm tries again and again within about half a second; a server that is there answers
-/// at once.
+/// kubeadm retries for about half a second; a healthy server responds at once.
 const PATIENCE: Duration = Duration::from_secs(1);
 
-/// The lines before the answer of `kubeadm certs PART`. Without a kubeconfig, or with a file of
-/// one's own (`--config`), the API is not asked and nothing is said.
+/// The lines that precede the output of `kubeadm certs PART`. Empty without a kubeconfig or with
+/// `--config`, since the API isn't queried then.
 pub fn preamble(part: &str, line: &Line) -> String {
     let kubeconfig = line.kubeconfig.as_deref().unwrap_or(ADMIN);
     let client = Client::from_kubeconfig(

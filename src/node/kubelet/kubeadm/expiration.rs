@@ -1,4 +1,4 @@
-//! `kubeadm certs check-expiration`: when each certificate ends that kubeadm made (kubeadm 1.32
+//! `kubeadm certs check-expiration`: shows when kubeadm's certificates expire (kubeadm 1.32
 //! `cmd/certs.go`).
 
 use std::path::PathBuf;
@@ -9,10 +9,10 @@ use serde_json::{Value, json};
 
 use super::{cluster, line::Line, structured};
 
-/// Where kubeadm keeps what it makes.
+/// The directory of kubeadm's certificates and kubeconfigs.
 pub const DIR: &str = "/etc/kubernetes";
 
-/// A certificate that kubeadm knows: its name, its file below [`DIR`], who signed it.
+/// A certificate that kubeadm manages: its name, its path relative to [`DIR`], and its CA.
 pub type Known = (&'static str, &'static str, &'static str);
 
 pub const CERTIFICATES: [Known; 11] = [
@@ -51,7 +51,7 @@ const AUTHORITIES: [Known; 3] = [
     ("front-proxy-ca", "pki/front-proxy-ca.crt", ""),
 ];
 
-/// When a certificate ends, in seconds since 1970; `None` if its file is not there.
+/// When a certificate expires, in seconds since 1970; `None` if its file is missing.
 fn end_of(file: &str) -> Result<Option<i64>, String> {
     let path = PathBuf::from(DIR).join(file);
     let wrong = |why: String| format!("failed to load certificate {}: {why}", path.display());
@@ -68,7 +68,7 @@ fn end_of(file: &str) -> Result<Option<i64>, String> {
         let data = user.map_or("", |user| {
             object::text(user, "user.client-certificate-data")
         });
-        text = decode(data).ok_or_else(|| wrong("it holds no client certificate".into()))?;
+        text = decode(data).ok_or_else(|| wrong("it contains no client certificate".into()))?;
     }
     let der = CertificateDer::from_pem_slice(&text).map_err(|error| wrong(error.to_string()))?;
     let (_, certificate) =
@@ -105,7 +105,7 @@ fn date(seconds: i64) -> String {
     )
 }
 
-/// Columns of at least 10 letters, three spaces apart.
+/// Columns at least 10 characters wide, three spaces apart.
 fn columns(rows: &[Vec<String>]) -> String {
     let count = rows.first().map_or(0, Vec::len);
     let width = |column: usize| {
@@ -126,7 +126,7 @@ fn columns(rows: &[Vec<String>]) -> String {
     rows.iter().map(line).collect()
 }
 
-/// What is known of each certificate of `kinds`.
+/// The expiry time of each certificate in `kinds`.
 fn ends(kinds: &[Known]) -> Result<Vec<(Known, Option<i64>)>, String> {
     kinds
         .iter()
@@ -165,7 +165,7 @@ fn table(heads: &[&str], found: &[(Known, Option<i64>)], now: i64) -> String {
 
 /// `kubeadm certs check-expiration`.
 pub fn check(line: &Line) -> Result<String, String> {
-    // Whole seconds that are left: of the present one a part is over.
+    // Round up, so that only whole remaining seconds count.
     let now = jiff::Timestamp::now().as_second() + 1;
     let (certificates, authorities) = (ends(&CERTIFICATES)?, ends(&AUTHORITIES)?);
     let output = line.output.as_str();

@@ -1,4 +1,4 @@
-//! What `--help` prints: the commands that work here.
+//! The `--help` texts for the supported commands.
 
 use super::expiration::CERTIFICATES;
 
@@ -8,10 +8,10 @@ Usage:
 
 Available Commands:
   certs       Commands related to handling Kubernetes certificates
-  config      Show the images that a control plane of this version runs
+  config      List the control plane's images
   version     Print the version of kubeadm
 
-The others of kubeadm are refused by name: the lab has made its cluster.
+Other commands are not supported: the lab has already set up its cluster.
 
 Flags:
   -h, --help   help for kubeadm
@@ -39,7 +39,7 @@ Use \"kubeadm certs [command] --help\" for more information about a command.
 ";
 
 const CHECK_EXPIRATION: &str = "\
-Tells when each certificate below /etc/kubernetes ends, and each authority.
+Show when the certificates and CAs in /etc/kubernetes expire.
 
 Usage:
   kubeadm certs check-expiration [flags]
@@ -61,7 +61,7 @@ Flags:
 ";
 
 const CONFIG: &str = "\
-Shows what a control plane of this version runs.
+List the control plane's images.
 
 Usage:
   kubeadm config images list [flags]
@@ -72,7 +72,7 @@ Flags:
   -o, --output string               Output format. One of: text|json|yaml. (default \"text\")
 ";
 
-/// The help of the command that `words` name, without flags.
+/// The help for the command in `words`, which must not contain flags.
 pub fn of(words: &[&str]) -> String {
     match words {
         ["certs" | "certificates"] => CERTS.to_owned(),
@@ -97,11 +97,13 @@ fn object(name: &str) -> Option<&'static str> {
 }
 
 fn renew() -> String {
-    let mut text = "\
-        Renews certificates that are there, with what they say, for a year. Restart the control\n\
-        plane's Pods afterwards, so that they use them.\n\n\
-        Usage:\n  kubeadm certs renew [flags]\n  kubeadm certs renew [command]\n\n\
-        Available Commands:\n"
+    let mut text = "Renew existing certificates for one year, keeping their attributes. Restart \
+         the\n\
+         control plane Pods afterwards, so that they use the new certificates.\n\n\
+         Usage:\n  \
+         kubeadm certs renew [flags]\n  \
+         kubeadm certs renew [command]\n\n\
+         Available Commands:\n"
         .to_owned();
     let names = CERTIFICATES.iter().map(|(name, _, _)| *name);
     let mut names: Vec<&str> = names.chain(["all"]).collect();

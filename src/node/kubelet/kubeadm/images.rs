@@ -1,4 +1,4 @@
-//! `kubeadm config images list`: what a control plane of 1.32 runs (kubeadm 1.32
+//! `kubeadm config images list`: the images of a 1.32 control plane (kubeadm 1.32
 //! `app/images/images.go`, `app/constants/constants.go`).
 
 use serde_json::json;
@@ -10,17 +10,16 @@ const REGISTRY: &str = "registry.k8s.io";
 /// Images whose tags do not follow the cluster's version.
 const OTHERS: [&str; 3] = ["coredns/coredns:v1.11.3", "pause:3.10", "etcd:3.5.16-0"];
 
-/// The list, as text or as `output` says. `version`: `--kubernetes-version`.
+/// Lists the images for `--kubernetes-version` in the format `output`; empty means text.
 ///
 /// # Errors
-/// An unknown format, or a version that this kubeadm does not know the images of.
+/// The format is unknown, or the minor version differs from ours.
 pub fn list(version: Option<&str>, output: &str) -> Result<String, String> {
     let version = version.unwrap_or(VERSION);
     let minor = |version: &str| version.rsplit_once('.').map(|(minor, _)| minor.to_owned());
     if minor(version) != minor(VERSION) {
         return Err(format!(
-            "this kubeadm is {VERSION} and knows the images of that minor version, not those \
-             of {version}"
+            "kubeadm {VERSION} only knows the images for its own minor version, not for {version}"
         ));
     }
     let own = ["apiserver", "controller-manager", "scheduler", "proxy"]

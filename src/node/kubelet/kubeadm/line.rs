@@ -14,10 +14,10 @@ const WITH_VALUE: [&str; 6] = [
 ];
 const SHORT: [(&str, &str); 2] = [("-o", "--output"), ("-v", "--v")];
 
-/// What was asked.
+/// The parsed command line.
 #[derive(Debug, Default)]
 pub struct Line {
-    /// The words that are no flags.
+    /// The positional arguments.
     pub plain: Vec<String>,
     pub wants_help: bool,
     /// `-o`; empty if not given.
@@ -25,11 +25,9 @@ pub struct Line {
     pub kubernetes_version: Option<String>,
     /// `--kubeconfig`.
     pub kubeconfig: Option<String>,
-    /// A file was named by `--config`. It is not read: the configuration is what the lab has
-    /// made.
+    /// Whether `--config` was given. The file isn't read; the lab's configuration applies.
     pub has_config: bool,
-    /// What is wrong with the flags, the first of it; commands that are not here are refused
-    /// before.
+    /// The first flag error. It is deferred, so that an unsupported command is reported first.
     pub trouble: Option<String>,
 }
 
@@ -67,9 +65,7 @@ impl Line {
             "--kubeconfig" => self.kubeconfig = Some(value.to_owned()),
             "--config" => self.has_config = true,
             "--cert-dir" if value.trim_end_matches('/') != PKI => {
-                return Err(format!(
-                    "--cert-dir: kubeadm of kubedrill looks at {PKI} alone"
-                ));
+                return Err(format!("--cert-dir: kubedrill only supports {PKI}"));
             }
             "--v" if value.parse::<i32>().is_err() => {
                 return Err(format!(
@@ -155,7 +151,7 @@ mod tests {
             ),
             (
                 "certs renew all --cert-dir /x",
-                "--cert-dir: kubeadm of kubedrill looks at /etc/kubernetes/pki alone",
+                "--cert-dir: kubedrill only supports /etc/kubernetes/pki",
             ),
         ] {
             assert_eq!(parse(line).trouble.as_deref(), Some(trouble), "{line}");

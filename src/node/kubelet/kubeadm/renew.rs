@@ -1,6 +1,5 @@
-//! `kubeadm certs renew`: issues certificates anew that are there, with what they say, by
-//! the authorities below `/etc/kubernetes/pki` (kubeadm 1.32
-//! `cmd/phases/certs/renewal/manager.go`).
+//! `kubeadm certs renew`: reissues existing certificates with the same attributes, signed by the
+//! CAs in `/etc/kubernetes/pki` (kubeadm 1.32 `cmd/phases/certs/renewal/manager.go`).
 
 use std::{fs, os::unix::fs::PermissionsExt, path::Path};
 
@@ -14,7 +13,7 @@ const VALID_SECONDS: i64 = 365 * 86_400;
 const LAST: &str = "\nDone renewing certificates. You must restart the kube-apiserver, \
     kube-controller-manager, kube-scheduler and etcd, so that they can use the new certificates.\n";
 
-/// What kubeadm calls each certificate at length.
+/// kubeadm's description of each certificate.
 pub fn long_name(name: &str) -> &'static str {
     match name {
         "admin.conf" => {
@@ -37,10 +36,10 @@ pub fn long_name(name: &str) -> &'static str {
     }
 }
 
-/// The words after `kubeadm certs renew`. `preamble` is what is said before anything is renewed.
+/// Runs `kubeadm certs renew NAMES` and returns its output, which starts with `preamble`.
 ///
 /// # Errors
-/// No or an unknown name, or a certificate that can't be renewed.
+/// The name is missing or unknown, or a certificate can't be renewed.
 pub fn run(
     names: &[&str],
     dir: &Path,
@@ -96,11 +95,11 @@ fn renew(path: &Path, authority: &Path, now: i64) -> Result<(), String> {
     };
     let old = read(path)?;
     if path.extension().is_some_and(|ending| ending == "conf") {
-        let data = |key: &str| field(&old, key).ok_or_else(|| format!("it holds no {key}"));
+        let data = |key: &str| field(&old, key).ok_or_else(|| format!("missing {key}"));
         let cert = data("client-certificate-data")?;
         let text = decode(cert)
             .and_then(|bytes| String::from_utf8(bytes).ok())
-            .ok_or("its client-certificate-data is no certificate")?;
+            .ok_or("client-certificate-data is not a valid certificate")?;
         let pair = issue(&text)?;
         let new = old
             .replace(cert, &encode(&pair.cert))
@@ -117,7 +116,7 @@ fn encode(text: &str) -> String {
     base64::engine::general_purpose::STANDARD.encode(text)
 }
 
-/// The value of a field that a kubeconfig has once, as it stands there.
+/// The raw value of the first field with this name in a kubeconfig.
 fn field<'a>(text: &'a str, key: &str) -> Option<&'a str> {
     text.lines().find_map(|line| {
         let rest = line.trim().strip_prefix(key)?.strip_prefix(':')?;
@@ -125,7 +124,7 @@ fn field<'a>(text: &'a str, key: &str) -> Option<&'a str> {
     })
 }
 
-/// Replaces a file whole or not at all.
+/// Replaces a file atomically.
 fn write(path: &Path, text: &str, mode: u32) -> Result<(), String> {
     let wrong = |error: std::io::Error| format!("{}: {error}", path.display());
     let mut temporary = path.as_os_str().to_owned();
@@ -135,7 +134,7 @@ fn write(path: &Path, text: &str, mode: u32) -> Result<(), String> {
     fs::rename(&temporary, path).map_err(wrong)
 }
 
-/// The folder that kubeadm works in.
+/// kubeadm's configuration directory.
 pub fn dir() -> &'static Path {
     Path::new(DIR)
 }

@@ -1,4 +1,4 @@
-//! Mirror Pods: what shows static Pods in the API.
+//! Mirror Pods, which represent static Pods in the API.
 
 use std::time::Duration;
 
@@ -11,11 +11,11 @@ use crate::{
     worker::Told,
 };
 
-/// The pause before a Pod that the API did not take is tried again.
+/// The delay before retrying a failed request.
 const AGAIN: Duration = Duration::from_millis(200);
 
 impl Kubelet {
-    /// The mirror that shows exactly this Pod, if the API has it.
+    /// The mirror of this exact version of the Pod, if the API has it.
     pub(super) fn mirror_of(&self, one: &Running) -> Option<&Value> {
         self.mirrors
             .get(&object::key(&one.pod))
@@ -33,7 +33,7 @@ impl Kubelet {
             "preconditions": { "uid": uid },
         });
         tokio::spawn(async move {
-            // An API that stays away longer tells of the Pod again when it is back.
+            // After a longer outage, the relist triggers another attempt.
             for _ in 0..50 {
                 match client.delete_path(&path, &options).await {
                     Err(error) if error.code().is_none_or(|code| code.is_server_error()) => {
@@ -55,8 +55,8 @@ impl Kubelet {
             .is_some_and(|one| one.is_static && object::key(&one.pod) == name);
         let deleting = object::deleting(&mirror);
         if !wanted || deleting {
-            // Of an earlier text, of no Pod at all, or unwanted by somebody: it goes, and
-            // comes again if there is a Pod for it.
+            // The mirror is outdated, orphaned or being deleted. Delete it; it is recreated if its
+            // static Pod still exists.
             self.delete(&mirror, &uid);
             self.mirrors.insert(name, mirror);
             return;
@@ -67,7 +67,7 @@ impl Kubelet {
         }
     }
 
-    /// Shows every static Pod in the API.
+    /// Ensures that every static Pod has an up-to-date mirror.
     pub(super) fn make_mirrors(&mut self) {
         let node_uid = self.node.borrow().uid.clone();
         if !self.listed || node_uid.is_empty() {
@@ -99,7 +99,7 @@ impl Kubelet {
             let name = object::key(&mirror);
             let again = match client.post_path(&collection, &mirror).await {
                 Ok(_) => false,
-                // The watch tells of it.
+                // It already exists; the watch will deliver it.
                 Err(error) if error.is_conflict() => false,
                 Err(error) => {
                     let error = error.to_string();

@@ -1,5 +1,5 @@
-//! Commands in containers, over a WebSocket with a channel number before each piece
-//! (Kubernetes 1.32 `k8s.io/apimachinery/pkg/util/remotecommand`).
+//! `exec` over a WebSocket, where each message starts with a channel number (Kubernetes 1.32
+//! `k8s.io/apimachinery/pkg/util/remotecommand`).
 
 use std::process::Stdio;
 
@@ -28,17 +28,17 @@ use tokio_tungstenite::{
 use super::{Body, Target, full, query};
 use crate::image::{self, Image};
 
-/// What we speak, best first.
+/// The supported subprotocols, in order of preference.
 const PROTOCOLS: [&str; 2] = ["v5.channel.k8s.io", "v4.channel.k8s.io"];
 const STDIN: u8 = 0;
 const STDOUT: u8 = 1;
 const STDERR: u8 = 2;
 const STATUS: u8 = 3;
 const RESIZE: u8 = 4;
-/// Followed by the channel that ends (v5 only).
+/// Followed by the number of the channel to close (v5 only).
 const CLOSE: u8 = 255;
 
-/// What is to be run.
+/// An exec request.
 struct Wish {
     exec: Exec,
     stdin: bool,
@@ -55,8 +55,8 @@ pub fn answer(mut request: Request<Incoming>, target: &Target) -> Response<Body>
     };
     if !value("upgrade").eq_ignore_ascii_case("websocket") {
         let text = format!(
-            "unable to upgrade: this kubelet speaks WebSocket, not {:?}; kubectl 1.31 and newer \
-             do, older ones can't exec here",
+            "unable to upgrade: this kubelet speaks WebSocket, not {:?}; exec requires kubectl \
+             1.31 or newer",
             value("upgrade")
         );
         return full(StatusCode::BAD_REQUEST, text);
@@ -68,7 +68,7 @@ pub fn answer(mut request: Request<Incoming>, target: &Target) -> Response<Body>
     let Some(protocol) = PROTOCOLS.into_iter().find(|one| offered.contains(one)) else {
         return full(
             StatusCode::BAD_REQUEST,
-            format!("none of the protocols is known: {offered:?}"),
+            format!("no supported protocol in {offered:?}"),
         );
     };
     let accept = derive_accept_key(value("sec-websocket-key").as_bytes());
@@ -117,7 +117,7 @@ pub fn answer(mut request: Request<Incoming>, target: &Target) -> Response<Body>
     response
 }
 
-/// Why nothing can be run in the container; `None` if it can.
+/// Why exec isn't possible in this container; `None` if it is.
 fn refusal(target: &Target) -> Option<String> {
     if !target.container.is_running() {
         return Some(format!(
@@ -133,7 +133,7 @@ fn refusal(target: &Target) -> Option<String> {
     })
 }
 
-/// The last word on a command.
+/// The final Status message of a command.
 fn status(result: Result<i32, String>) -> Value {
     match result {
         Ok(0) => json!({ "metadata": {}, "status": "Success" }),
@@ -172,11 +172,11 @@ async fn run(socket: WebSocketStream<net::Stream>, wish: Wish, refusal: Option<S
         };
         let mut last = vec![STATUS];
         last.extend(status(result).to_string().bytes());
-        // Dropping the sender afterwards ends the sending.
+        // Dropping `pieces` afterwards ends the send loop.
         let _ = pieces.send(last).await;
     };
     if let (Some(mut sink), ()) = tokio::join!(sending, finishing) {
-        // Clients take any other end for a broken connection.
+        // Without a normal close frame, clients report a broken connection.
         let normal = CloseFrame {
             code: CloseCode::Normal,
             reason: "".into(),
@@ -225,7 +225,7 @@ async fn execute(
                 incoming(&piece, &mut stdin, window.as_ref()).await;
             }
         }
-        // The other side is gone, and with it whoever wanted the command.
+        // The client has disconnected.
     };
     let finished = async {
         tokio::join!(out, err);

@@ -1,4 +1,4 @@
-//! Logs of containers, from the files that their runtime writes.
+//! Serves container logs from the runtime's log files.
 
 use std::{
     collections::VecDeque,
@@ -18,7 +18,7 @@ use tokio::{
 use super::{Body, Target, full, streamed};
 use crate::state::Phase;
 
-/// What of a log is wanted (Kubernetes 1.32 PodLogOptions).
+/// The request's options (Kubernetes 1.32 PodLogOptions).
 #[derive(Debug, Default, Clone)]
 struct Options {
     follow: bool,
@@ -26,7 +26,7 @@ struct Options {
     previous: bool,
     tail_lines: Option<usize>,
     limit_bytes: Option<usize>,
-    /// Only lines from this second on.
+    /// Only lines from this time on, in seconds since 1970.
     since: Option<i64>,
 }
 
@@ -82,7 +82,7 @@ pub async fn answer(target: &Target, query: &[(String, String)]) -> Response<Bod
             return full(StatusCode::BAD_REQUEST, text);
         }
         (_, Some(last)) if options.previous => last.attempt,
-        // What backs off shows what it said last.
+        // A container in back-off shows the log of its last run.
         (Phase::Waiting { .. }, Some(last)) => last.attempt,
         (Phase::Waiting { reason, .. }, None) => {
             let why = match reason.as_str() {
@@ -101,7 +101,7 @@ pub async fn answer(target: &Target, query: &[(String, String)]) -> Response<Bod
     let path = path(target, run);
     let (pieces, receiver) = mpsc::channel(64);
     tokio::spawn(async move {
-        // That the reader went away is no error.
+        // The client may disconnect at any time.
         let _ = send(&path, &options, &pieces).await;
     });
     streamed(receiver)
@@ -121,7 +121,7 @@ fn path(target: &Target, run: u32) -> PathBuf {
         .join(format!("{run}.log"))
 }
 
-/// Sends the lines that are there, the last ones only if so asked, then those that come.
+/// Sends the existing lines or their tail, and with `follow` any new ones.
 async fn send(path: &Path, options: &Options, pieces: &mpsc::Sender<Bytes>) -> std::io::Result<()> {
     let mut budget = options.limit_bytes.unwrap_or(usize::MAX);
     let Ok(file) = File::open(path).await else {
@@ -135,7 +135,7 @@ async fn send(path: &Path, options: &Options, pieces: &mpsc::Sender<Bytes>) -> s
     loop {
         let count = reader.read_line(&mut line).await?;
         if count > 0 && !line.ends_with('\n') {
-            // Half a line: the rest is on its way.
+            // Wait for the rest of a partial line.
             tokio::time::sleep(Duration::from_millis(20)).await;
             continue;
         }
@@ -173,7 +173,7 @@ async fn send(path: &Path, options: &Options, pieces: &mpsc::Sender<Bytes>) -> s
     }
 }
 
-/// Whether more is wanted.
+/// Sends a line within the byte budget. Returns whether to continue.
 async fn give(mut shown: String, budget: &mut usize, pieces: &mpsc::Sender<Bytes>) -> bool {
     if shown.len() > *budget {
         let end = (0..=*budget)

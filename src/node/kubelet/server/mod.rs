@@ -1,4 +1,4 @@
-//! The kubelet's own server: logs and exec for the API server, health for people.
+//! The kubelet's HTTP servers: logs and exec for the API server, and `/healthz`.
 
 mod exec;
 mod logs;
@@ -19,14 +19,14 @@ use tokio::{
 
 use crate::{config::Config, kubelet::Question, state::ContainerState};
 
-/// A whole answer.
+/// A response with a fixed body.
 pub fn full(status: StatusCode, text: impl Into<Bytes>) -> Response<Body> {
     let mut response = Response::new(Body::from(text.into()));
     *response.status_mut() = status;
     response
 }
 
-/// An answer whose pieces come as they are made.
+/// A streaming response.
 pub fn streamed(pieces: mpsc::Receiver<Bytes>) -> Response<Body> {
     let stream = futures_util::stream::unfold(pieces, |mut pieces| async move {
         pieces.recv().await.map(|piece| (piece, pieces))
@@ -38,8 +38,8 @@ pub fn streamed(pieces: mpsc::Receiver<Bytes>) -> Response<Body> {
     response
 }
 
-/// Serves HTTPS on the node's address and health on loopback, for ever. A port that is
-/// taken, or a certificate that can't be read, is said and tried again.
+/// Serves HTTPS on all interfaces and `/healthz` on loopback, forever. If the HTTPS port is in use
+/// or a certificate is unreadable, logs the error and retries.
 pub async fn run(config: Config, questions: mpsc::UnboundedSender<Question>) {
     if config.healthz_port != 0 {
         tokio::spawn(health(config.healthz_port));

@@ -1,4 +1,4 @@
-//! Ends: of a container and what follows from it, and of a Pod.
+//! Container exits, restart policies and Pod termination.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ use crate::{
 };
 
 impl Worker {
-    /// A container ended: it starts again at once, later, or never.
+    /// Handles a container's exit: restarts it at once, after a back-off, or not at all.
     pub(super) fn ended(&mut self, name: &str, end: End) {
         let policy = object::text(&self.pod, "spec.restartPolicy").to_owned();
         let pod_name = format!(
@@ -86,7 +86,7 @@ impl Worker {
         Duration::from_secs(u64::try_from(seconds).unwrap_or(0))
     }
 
-    /// Ends one container; what that means for it is decided when it has ended.
+    /// Stops one container. The restart policy applies once it has exited.
     pub(super) fn stop_container(&mut self, name: &str, grace: Duration) {
         let Some(slot) = self.slot(name) else { return };
         let Phase::Running { started_at } = &slot.state.phase else {
@@ -220,11 +220,11 @@ fn kube_seconds(wait: Duration) -> String {
     }
 }
 
-/// How often it is looked whether a program has begun to listen.
+/// How often to check whether a program has installed its SIGTERM handler.
 const DEAF_PAUSE: Duration = Duration::from_millis(20);
 
-/// SIGTERM, and SIGKILL when the grace period is over. A program that was started a moment ago
-/// is told as soon as it listens: before that nothing would reach it.
+/// Sends SIGTERM, then SIGKILL after the grace period. Waits for a newly started program to install
+/// its handler first, since the signal would otherwise be lost.
 async fn kill(id: String, grace: Duration) {
     let Ok(container) = Container::open(&id) else {
         return;

@@ -1,4 +1,4 @@
-//! From a container's specification to a container that runs, or to the reason why not.
+//! Starts a container from its spec, or records why it can't start.
 
 use std::{path::PathBuf, time::Duration};
 
@@ -16,7 +16,7 @@ use crate::{
     volumes,
 };
 
-/// How long a failed pull is shown as such before it is shown as backed off.
+/// How long ErrImagePull is shown before it becomes ImagePullBackOff.
 const PULL_SHOWN: Duration = Duration::from_secs(2);
 
 /// 64 hexadecimal digits, as a runtime names containers.
@@ -42,7 +42,7 @@ impl Worker {
         dir.join(format!("{attempt}.log"))
     }
 
-    /// The name in `/var/log/containers` under which a log is found as well.
+    /// The log's symlink in `/var/log/containers`.
     fn log_link(&self, name: &str, id: &str) -> PathBuf {
         let link = format!(
             "{}_{}_{name}-{id}.log",
@@ -52,20 +52,20 @@ impl Worker {
         PathBuf::from("/var/log/containers").join(link)
     }
 
-    /// Makes the directory of a run's log and the link to the log.
+    /// Creates the log's directory and symlink.
     fn prepare_log(&self, name: &str, id: &str, attempt: u32) -> Result<PathBuf, String> {
         let log = self.log(name, attempt);
         if let Some(dir) = log.parent() {
             std::fs::create_dir_all(dir).map_err(|error| format!("{}: {error}", dir.display()))?;
         }
         let link = self.log_link(name, id);
-        // Only people look there; a log is a log without it.
+        // The link is only a convenience, so ignore errors.
         let _ = std::fs::create_dir_all("/var/log/containers");
         let _ = std::os::unix::fs::symlink(&log, link);
         Ok(log)
     }
 
-    /// Clears away a run of which nobody can ask any more.
+    /// Deletes the container and log of a run older than the previous one.
     pub(super) fn clear(&self, name: &str, older: Option<End>) {
         let Some(older) = older else { return };
         let log = self.log(name, older.attempt);
@@ -79,7 +79,7 @@ impl Worker {
         });
     }
 
-    /// Counts a new run; what ended before becomes the last one.
+    /// Starts a new attempt and returns its number. The terminated state becomes `last`.
     fn next_run(&mut self, index: usize) -> u32 {
         let Some(slot) = self.slots.get_mut(&index) else {
             return 0;
@@ -152,7 +152,7 @@ impl Worker {
         }
     }
 
-    /// Not started; tries again later and is shown with this reason until then.
+    /// Puts a container in the waiting state with this reason, and schedules a retry.
     fn wait_again(&mut self, index: usize, reason: &str, message: &str) {
         let Some(slot) = self.slots.get_mut(&index) else {
             return;
@@ -166,7 +166,7 @@ impl Worker {
         slot.state.ready = false;
     }
 
-    /// Shows that the image's name is none; the Pod must be changed.
+    /// Reports an invalid image name.
     fn cannot_parse(&mut self, index: usize, name: &str, image: &str, why: &str) {
         let message = format!(
             "Failed to apply default image tag \"{image}\": couldn't parse image name \"{image}\": {why}"
@@ -176,7 +176,7 @@ impl Worker {
         self.wait_again(index, "InvalidImageName", &message);
     }
 
-    /// Shows a failed pull, then that it is backed off, then asks again.
+    /// Alternates between ErrImagePull and ImagePullBackOff.
     fn cannot_pull(&mut self, index: usize, name: &str, image: &str) {
         let error = image::pull_error(image);
         let Some(slot) = self.slots.get_mut(&index) else {
@@ -236,7 +236,7 @@ impl Worker {
         slot.state.ready = true;
     }
 
-    /// All of the specification that can't fail.
+    /// The parts of the container's specification that can be built without errors.
     fn container_spec(&self, spec: &Value, id: &str) -> ContainerSpec {
         let words = |field: &str| object::list(spec, field).iter().filter_map(Value::as_str);
         let mut argv: Vec<String> = words("command")
@@ -275,8 +275,8 @@ impl Worker {
             let value = match object::text(one, "valueFrom.fieldRef.fieldPath") {
                 "" if one.get("valueFrom").is_some() => {
                     return Err(format!(
-                        "the environment variable {name} comes from a source that this kubelet \
-                         does not know: value and fieldRef"
+                        "unsupported source for the environment variable {name}: this kubelet \
+                         supports value and fieldRef"
                     ));
                 }
                 "" => object::text(one, "value").to_owned(),
@@ -331,7 +331,7 @@ impl Worker {
         slot.state.id = id;
         slot.began = Instant::now();
         self.ended(name, end);
-        // Until it is tried again, or backs off, the reason is shown.
+        // Show the reason until the retry or back-off.
         if let Some(slot) = self.slots.get_mut(&index)
             && let Phase::Terminated(end) = slot.state.phase.clone()
             && slot.start_at.is_some()
@@ -341,7 +341,7 @@ impl Worker {
                 reason: "RunContainerError".into(),
                 message,
             };
-            // A moment to be seen, as with the real one.
+            // Keep it visible for a moment, like the real kubelet.
             slot.start_at = Some(Instant::now() + Duration::from_secs(1));
             self.clear(name, older);
         }
