@@ -1,5 +1,5 @@
-//! What no compiler checks: the arrows between crates, calls that a crate must not
-//! make, stray files, unfinished words.
+//! Rules that no compiler checks: dependencies between crates, forbidden calls, stray files, and
+//! markers of unfinished work.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

@@ -1,8 +1,8 @@
-//! `cargo bench --bench etcdctl`: our `etcdctl` and `etcdutl` beside the reference's, as
-//! whole processes, in turn. Wall time, and the most memory that a process had at once.
+//! `cargo bench --bench etcdctl`: runs our `etcdctl` and `etcdutl` alternately with Google's, and
+//! compares wall time and peak memory.
 //!
-//! After `--`: `--size 1G` of the snapshot, `--runs 5`, `--program target/dist/kubedrill`
-//! for a program that was built before.
+//! Options after `--`: `--size 1G` for the snapshot, `--runs 5`, and `--program
+//! target/dist/kubedrill` to measure an existing binary.
 
 use std::{
     env, fs,

@@ -1,8 +1,7 @@
-//! Google's kubectl, old and new, against our API server, controllers and scheduler
-//! on Google's etcd.
+//! Old and new versions of Google's kubectl against our API server, controllers and scheduler, on
+//! Google's etcd.
 //!
-//! A thread stands in for the kubelet: it says of every scheduled Pod that it runs,
-//! and lets deleted ones go.
+//! A thread stands in for the kubelet: it marks scheduled Pods as running and completes deletions.
 
 mod changes;
 mod guards;

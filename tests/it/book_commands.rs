@@ -1,10 +1,10 @@
-//! The command blocks of the README and the book, run from the pages themselves.
+//! Runs the code blocks in the README and the book.
 //!
-//! What a fence says after its three backquotes decides:
+//! A fence's info string decides how:
 //!
-//! | fence | what is done |
+//! | fence | action |
 //! |---|---|
-//! | `sh` | run by bash in a folder with the labs, like a clone; `sh,status=1` if it is to end with 1 |
+//! | `sh` | run by bash in a directory that has the labs; `sh,status=1` expects exit status 1 |
 //! | `sh,typed=exit` | one command, run on a terminal; the word is typed at the node's prompt |
 //! | `sh,node` | typed on the first node of the first lab |
 //! | `sh,ignore` | not run, for the reason in the comment above it: `<!-- not run: … -->` |

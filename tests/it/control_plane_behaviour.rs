@@ -1,5 +1,5 @@
-//! What a cluster does by itself: nodes that fall silent and come back, an etcd endpoint
-//! that goes away under the API server, daemons on every node.
+//! How a cluster reacts on its own: nodes that go down and recover, etcd endpoint failover, and
+//! DaemonSets.
 
 use crate::kubelet_node::{on_cluster, section};
 

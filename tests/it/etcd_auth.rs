@@ -1,8 +1,7 @@
-//! Users, roles and permissions: our etcd beside the reference's, with the reference's
-//! `etcdctl` and through the JSON gateway; and what one of them set up, in the hands of
-//! the other.
+//! Compares users, roles and permissions between our etcd and Google's, through `etcdctl` and the
+//! JSON gateway. Also checks that each enforces what the other has set up.
 //!
-//! A new case is a new line in one of the tables.
+//! To add a case, add a line to one of the tables.
 
 mod crossing;
 mod member;

@@ -1,5 +1,5 @@
-//! Clusters of members as processes, ours and the reference's, over HTTP or HTTPS, and a
-//! client of what a member serves by HTTP (the JSON gateway, health, metrics).
+//! Test harness: clusters of our etcd and Google's over HTTP or HTTPS, and a client for their JSON
+//! gateway, health and metrics endpoints.
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -1,8 +1,7 @@
-//! Our server beside the reference's: the same requests, the same answers, byte by byte.
+//! Compares our etcd with Google's: the same requests must get byte-identical responses.
 //!
 //! The tables in `etcd_conformance/` are run on two clusters at once, over HTTP and over
-//! HTTPS. What must differ between two clusters (IDs,
-//! ports, terms, sizes) is masked. A new row is a new line:
+//! HTTPS. IDs, ports, terms and sizes are masked. Each line is a row:
 //!
 //! ```text
 //! [@MEMBER] [SPAWN:NAME | UNTIL:COUNT] VERB PATH [BODY] [=> NAME=/json/pointer]
@@ -12,13 +11,13 @@
 //!
 //! * A string that begins with `@` in a body is written as base64; `@*500` is 500 times `x`.
 //! * `<<129 TEXT>>` is TEXT 129 times, with commas between; `#` in it is the number.
-//! * `$NAME` is what an earlier row took out of its answer; `$M0`, `$M1`… are the IDs of the
+//! * `$NAME` is a value captured from an earlier response; `$M0`, `$M1`… are the IDs of the
 //!   members.
 //! * `STREAM2` posts, and reads two lines of the answer's stream.
-//! * `SPAWN:NAME` goes on without the answer, which `JOIN:NAME` compares; `UNTIL:2` asks
-//!   again until the answer's `count` is 2.
-//! * A row goes to member 0, which leads, if it names no other; `@1` is the second one where
-//!   there are several. It is asked when all members have applied the same entries.
+//! * `SPAWN:NAME` doesn't wait for the response, which `JOIN:NAME` compares; `UNTIL:2`
+//!   retries until the response's `count` is 2.
+//! * A row goes to member 0, the leader, by default; `@1` selects the second member if
+//!   there is one. It is sent once all members have applied the same entries.
 //! * `ALONE` says why the row after it can't be compared on several members.
 
 use std::collections::BTreeMap;

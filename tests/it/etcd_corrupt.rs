@@ -1,5 +1,5 @@
-//! Clusters of which one member's database was altered while it was away: our members
-//! find it and act as the reference's do.
+//! Corruption checks: when a stopped member's database is altered, our etcd detects it and reacts
+//! like Google's.
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -1,9 +1,9 @@
-//! Three members as people run them (`kubedrill etcd …`): one, two or all of them are
-//! killed again and again at random moments under load, nothing that was acknowledged is
-//! lost, all members end equal, and Google's `etcdutl` finds every database sound.
+//! Repeatedly kills one, two or all three `kubedrill etcd` members at random times under load. No
+//! acknowledged write may be lost, the members must converge, and every database must pass Google's
+//! `etcdutl`.
 //!
-//! How one member fares is tested beside the server's code. The longer run:
-//! `KUBEDRILL_CRASH_KILLS=500 cargo test --test it etcd_crash`; the moments follow from
+//! Single-member crashes are tested in the server crate. For a longer run:
+//! `KUBEDRILL_CRASH_KILLS=500 cargo test --test it etcd_crash`. The timing derives from
 //! `KUBEDRILL_CRASH_SEED`, which a failure prints.
 
 use std::collections::BTreeSet;

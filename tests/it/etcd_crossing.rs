@@ -1,6 +1,5 @@
-//! Directories that go from our etcd to the reference's and back, and from its 3.4 to
-//! ours: with members that came and went, leases, compactions and defragmentations, ended
-//! in peace and by `kill -9`.
+//! Moves data directories between our etcd and Google's, including from 3.4 to ours. Covers
+//! membership changes, leases, compaction and defragmentation, after a clean shutdown or `kill -9`.
 
 use std::process::Command;
 

@@ -1,6 +1,5 @@
-//! Data directories of which something was lost, replaced or put elsewhere: what was
-//! written is served, or the member refuses to start, as the reference does, and changes no
-//! file.
+//! Data directories with missing, replaced or moved files. Like Google's etcd, a member either
+//! serves the data or refuses to start without modifying anything.
 
 use std::fs;
 use std::path::{Path, PathBuf};

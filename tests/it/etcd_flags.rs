@@ -1,5 +1,5 @@
-//! Every flag of the reference's `etcd`, its variable and its key in the configuration
-//! file, given to both sides with a value that is wrong for most of them.
+//! Passes every flag, environment variable and configuration key of Google's `etcd` to both
+//! implementations, with a value that is invalid for most of them.
 
 use std::collections::BTreeSet;
 use std::fs;

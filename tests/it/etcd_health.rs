@@ -1,5 +1,4 @@
-//! `grpc.health.v1.Health` of our members beside the reference's: what probes that speak
-//! gRPC are told by a member that is well, and by one that is not.
+//! Compares `grpc.health.v1.Health` with Google's etcd, for healthy and unhealthy members.
 
 use std::future::Future;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! `/metrics` of our member beside that of the reference's, after the same requests.
+//! Compares `/metrics` with Google's etcd after the same requests.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Read as _, Write as _};

@@ -1,6 +1,6 @@
-//! Clusters of our members and the reference's: they elect, replicate, renew each other's
-//! leases, compact, hand the leadership over, take newcomers in by snapshot, survive the
-//! loss of any one, and end with equal hashes.
+//! Mixed clusters of our etcd and Google's: elections, replication, lease renewal, compaction,
+//! leadership transfer, joining by snapshot, and losing any one member. All must end with the same
+//! hash.
 
 use std::time::Duration;
 

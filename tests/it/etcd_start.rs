@@ -1,5 +1,5 @@
-//! How members start, beside the reference's: what they tell the system and the log,
-//! and what they read from the disk again later.
+//! Compares startup with Google's etcd: systemd notification, log messages, advertised URLs, and
+//! generating and reloading certificates.
 
 use std::collections::BTreeSet;
 use std::fs;

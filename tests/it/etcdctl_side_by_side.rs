@@ -1,12 +1,11 @@
-//! `etcdctl` and `etcdutl` beside the reference's: the same command lines, the
-//! same standard output, standard error and exit status.
+//! Compares `etcdctl` and `etcdutl` with Google's: the same command lines must give the same
+//! standard output, standard error and exit status.
 //!
-//! Two members of the reference run, one for each side, so that commands that
-//! change something can be rows, too. What must differ between the two (IDs,
-//! ports, times, lengths of waits) is masked. A new row is a new line in one of
-//! the tables: variables, the command line, and after `<<<` what it reads.
+//! Each side has its own member of Google's etcd, so rows can change state. IDs, ports, times and
+//! durations are masked. To add a row, add a line to one of the tables: environment variables, the
+//! command line, and after `<<<` its standard input.
 //!
-//! Help is compared by its skeleton: names and defaults, not descriptions.
+//! For help texts, only names and defaults are compared, not descriptions.
 
 mod changes;
 mod every;

@@ -1,12 +1,10 @@
-//! `kubectl` beside the reference's 1.32: the same command lines against one
-//! API server of ours, the same standard output, standard error and exit status.
+//! Compares `kubectl` with Google's 1.32 against our API server: the same command lines must give
+//! the same standard output, standard error and exit status.
 //!
-//! Each side has a namespace (and a node) of its own, `NS` in the rows, so that
-//! commands that change something can be rows, too. What must differ between two
-//! runs (ages, UIDs, versions, addresses) is masked. A new row is a new line in
-//! `kubectl_side_by_side/*.rows`: the command line and, after `<<<`, what it
-//! reads from standard input, with `\n` for line breaks. A row that begins with
-//! `+` is run by our side for both and not compared.
+//! Each side has its own namespace and node (`NS` in the rows), so rows can change state. Ages,
+//! UIDs, versions and addresses are masked. To add a row, add a line to
+//! `kubectl_side_by_side/*.rows`: the command line and, after `<<<`, its standard input, with `\n`
+//! for line breaks. A row that starts with `+` is setup: our kubectl runs it for both sides.
 
 mod describe;
 

@@ -1,5 +1,5 @@
-//! The kubelet in a real node: manifests are edited and broken, containers crash, the
-//! kubelet is stopped, and `crictl` and `kubectl` tell what became of it.
+//! The kubelet on a real node: edited and broken manifests, crashing containers and kubelet
+//! restarts, observed with `crictl` and `kubectl`.
 
 mod crictl;
 mod probes;

@@ -1,4 +1,4 @@
-//! From an empty folder to a lab that is proven: `new`, `lint`, `verify --incomplete`.
+//! From an empty directory to a verified lab: `new`, `lint`, `verify --incomplete`.
 
 use std::fs;
 use std::path::PathBuf;

@@ -1,5 +1,5 @@
-//! The lab `etcd-backup-restore` as a learner works on it: note 000's commands, ours
-//! and Google's programs, and everything that people hand in as a backup.
+//! The lab `etcd-backup-restore` from a student's point of view: its solutions with our programs
+//! and with Google's, and the many files that people mistake for a backup.
 
 use serde_json::Value;
 

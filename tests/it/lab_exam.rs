@@ -1,5 +1,4 @@
-//! Exams: labs one after another under one clock, with and without a terminal, interrupted
-//! and gone on with; and what `lint` says of packs.
+//! Exams with and without a terminal, interrupted and resumed, and `lint` for exam packs.
 
 use std::fs;
 use std::path::PathBuf;

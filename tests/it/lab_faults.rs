@@ -1,5 +1,5 @@
-//! Faults that the repository's labs don't have, or have on other nodes: on control planes,
-//! and those that can't come about.
+//! Faults that the built-in labs don't cover: on control plane nodes, and ones that can't be
+//! injected.
 
 use std::fs;
 use std::path::PathBuf;

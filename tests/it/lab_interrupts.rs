@@ -1,5 +1,5 @@
-//! Interrupted at any moment, a lab leaves nothing on the host, `list` tells the truth,
-//! and the learner may go on or begin again. And nothing done inside harms the outside.
+//! Whenever a lab is interrupted, it leaves nothing running, `list` stays accurate, and the student
+//! can resume or start over. Nothing done inside a lab harms the host.
 
 use std::fs;
 use std::process::Command;

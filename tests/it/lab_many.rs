@@ -1,6 +1,6 @@
-//! Many labs, one after another and side by side, leave nothing on the host. The numbers
-//! are small here; `KUBEDRILL_STARTS` and `KUBEDRILL_SIDE_BY_SIDE` set larger ones. And
-//! clusters as large as the format allows.
+//! Many labs, in sequence and in parallel, leave nothing on the host. The default counts are small;
+//! raise them with `KUBEDRILL_STARTS` and `KUBEDRILL_SIDE_BY_SIDE`. Also tests the largest clusters
+//! that the format allows.
 
 use std::path::PathBuf;
 use std::process::Command;

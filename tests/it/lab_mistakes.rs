@@ -1,8 +1,8 @@
-//! Mistakes in lab files, as their authors see them: every one at once, each with file,
-//! line, column, the spot, and what was expected there.
+//! Errors in lab files as authors see them: all at once, each with its location, a snippet, and
+//! what was expected.
 //!
-//! `lab_mistakes/NAME.toml` is the lab, `NAME.txt` what must be printed. To write the
-//! latter anew: `KUBEDRILL_BLESS=1 cargo test --test it lab_mistakes`.
+//! `lab_mistakes/NAME.toml` is the lab and `NAME.txt` the expected output. To regenerate that, run
+//! `KUBEDRILL_BLESS=1 cargo test --test it lab_mistakes`.
 
 use std::fs;
 use std::path::PathBuf;

@@ -1,4 +1,4 @@
-//! What a learner sees on a small terminal, and what is kept of it when the lab is gone.
+//! What a student sees on a small terminal, and which results survive deleting the lab.
 
 use std::fs;
 

@@ -1,5 +1,5 @@
-//! Submissions, well meant and hostile: each gets its grade or its limit's sentence, and
-//! neither the host nor the next one is any the worse.
+//! Honest and hostile submissions: each gets a grade or a limit error, and none affects the host or
+//! the next submission.
 
 use std::fs;
 

@@ -1,5 +1,5 @@
-//! Everything that needs more than one room: the program as people use it, beside the
-//! reference's programs, in namespaces, interrupted and killed.
+//! Integration tests that span several crates: the program as people use it, compared with Google's
+//! programs, run in namespaces, interrupted and killed.
 
 mod apiserver_kubectl;
 mod book_commands;

@@ -1,5 +1,4 @@
-//! What people type on a node besides etcd and Kubernetes: `ssh`, `scp`, `systemctl`, `apt`,
-//! `wget`, `tar`, `useradd`.
+//! A node's general tools: `ssh`, `scp`, `systemctl`, `apt`, `wget`, `tar`, `useradd`.
 
 use std::path::Path;
 use std::process::Stdio;

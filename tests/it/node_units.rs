@@ -1,5 +1,5 @@
-//! Units and the journal, as people type at them: what `systemctl` says of reloads, lists
-//! and failures, and what `journalctl` finds and follows.
+//! Units and the journal: reloads, lists and failures in `systemctl`; searching and following in
+//! `journalctl`.
 
 use sandbox::Fabric;
 

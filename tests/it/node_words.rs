@@ -1,5 +1,5 @@
-//! What a newcomer types at a node to find out where he is: packages, man pages, links, the
-//! state of the machine; and options where OpenSSH takes them.
+//! The commands with which newcomers explore a node: packages, man pages, network interfaces and
+//! system status. Also OpenSSH's rules for the position of options.
 
 use crate::kubelet_node::{on_cluster, section};
 use crate::node_tools::{bash, fabric, holds};

@@ -1,4 +1,4 @@
-//! The program is all that one needs: it has the standard labs inside.
+//! The binary works on its own, with the labs built in.
 
 use std::fs;
 use std::path::Path;

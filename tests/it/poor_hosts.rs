@@ -1,5 +1,5 @@
-//! A machine that is too small for a lab, or not set up for one, is told so at once: what is
-//! wrong, and what to do.
+//! On a machine that is too small or not set up for labs, kubedrill says at once what is wrong and
+//! how to fix it.
 
 use std::process::Command;
 use std::time::Duration;
@@ -59,7 +59,7 @@ fn what_the_machine_lacks_is_named_before_a_lab_starts() {
 
 #[test]
 fn temporary_folders_that_nobody_can_write_are_named() {
-    let trouble = "mount -t tmpfs -o ro tmpfs /tmp; export TMPDIR=/tmp";
+    let trouble = "mount -t tmpfs -o ro tmpfs $home; export TMPDIR=$home";
     let ended = after(trouble, &["verify", "etcd-health"], "").expect(HOST);
     assert!(ended.stderr.contains("set TMPDIR"), "{ended:?}");
 }

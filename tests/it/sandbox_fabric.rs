@@ -1,5 +1,5 @@
-//! Nodes, containers and units as other rooms use them, and that nothing of them
-//! stays. Run as root and, by `an_ordinary_user_too`, as an ordinary user.
+//! Nodes, containers and units through the sandbox's public API, including cleanup. Runs as root
+//! and, through `an_ordinary_user_too`, as an ordinary user.
 
 use std::fs;
 use std::io::{BufRead as _, BufReader, Read as _};

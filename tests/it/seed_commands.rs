@@ -1,5 +1,5 @@
-//! Every command of five learners' notes on etcd, typed on a node where it belongs: what it
-//! prints, how it ends, and what is true afterwards. The tables are in `rows`.
+//! Runs every command from five students' notes on etcd on a suitable node, and checks its output,
+//! exit status and effect. The tables are in `rows`.
 
 mod rows;
 

@@ -1,5 +1,5 @@
-//! What the tests of labs share: a place for sessions, bounded commands, and a look
-//! at what a lab leaves on the host.
+//! Shared helpers for lab tests: temporary home directories, commands with timeouts, and checks for
+//! leftovers on the host.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;

@@ -1,4 +1,4 @@
-//! What may change in an object, and what may not, as kubectl tells it.
+//! Immutable fields, and the errors that kubectl shows for them.
 
 use super::Cluster;
 

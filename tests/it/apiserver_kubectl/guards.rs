@@ -1,5 +1,5 @@
-//! What the server keeps people from: rights that they don't have, deletions that they did not
-//! mean, storage that is in use, certificates that are no longer good.
+//! The API server's safeguards: privilege escalation, accidental deletion, storage in use, and
+//! outdated certificates.
 
 use super::{Cluster, certificates};
 

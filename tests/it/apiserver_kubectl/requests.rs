@@ -1,4 +1,4 @@
-//! Requests for certificates: approved, issued, used; denied, refused.
+//! CertificateSigningRequests: approval, issuance and use; denial and rejection.
 
 use base64::Engine as _;
 use rcgen::{CertificateParams, DnType, KeyPair};

@@ -1,5 +1,4 @@
-//! Disruption budgets and what else the server and the controllers see to for those who
-//! run a cluster.
+//! Disruption budgets, volume binding, and other behaviour that cluster operators rely on.
 
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};

@@ -1,4 +1,4 @@
-//! What one of them set up, in the hands of the other: directories and clusters.
+//! Auth data shared between our etcd and Google's, in data directories and in mixed clusters.
 
 use std::process::Command;
 

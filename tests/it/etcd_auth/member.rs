@@ -1,4 +1,4 @@
-//! Members whose directories and neighbours a test chooses.
+//! Test members with a chosen data directory and peers.
 
 use std::fs;
 use std::path::Path;

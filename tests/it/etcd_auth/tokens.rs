@@ -1,4 +1,4 @@
-//! `--auth-token`: JSON web tokens, and options that can't be.
+//! `--auth-token`: JSON Web Tokens and invalid options.
 
 use std::fs;
 use std::path::Path;

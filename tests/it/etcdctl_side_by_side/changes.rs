@@ -1,5 +1,4 @@
-//! Commands that change a cluster of the reference's members: who leads, who is a member,
-//! which alarms are raised. Each side has a cluster of its own.
+//! Commands that change a cluster's leader, membership or alarms. Each side has its own cluster.
 
 use std::process::{Child, Output, Stdio};
 use std::time::Duration;

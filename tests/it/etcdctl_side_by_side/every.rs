@@ -1,5 +1,5 @@
-//! Every command: that ours knows it and its flags, and that the usual mistakes are made
-//! with each of them; and how many rows there are of which command in which format.
+//! Coverage of all commands: each exists with all its flags and reports common mistakes correctly.
+//! Also counts the rows per command and output format.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;

@@ -1,5 +1,5 @@
-//! `etcdutl`'s work on files, judged by servers: directories that both sides made of
-//! one snapshot, backups, hashes, storage versions, damage.
+//! `etcdutl`'s offline commands, verified by running servers on the results: restores, backups,
+//! hashes, storage versions and damaged files.
 
 use std::fs;
 use std::io::Write as _;

@@ -1,4 +1,4 @@
-//! Command lines, a table for each situation.
+//! Tables of command lines, one per scenario.
 
 /// Mistakes that no server is needed for.
 pub const MISTAKES: &str = r#"

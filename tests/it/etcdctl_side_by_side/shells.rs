@@ -1,5 +1,5 @@
-//! The completion scripts, each in its shell: subcommands and flags are offered. A shell
-//! that is not there is said, and its test has nothing to do.
+//! Runs each completion script in its shell and checks that it offers subcommands and flags. If a
+//! shell isn't installed, its test says so and is skipped.
 
 use std::io::ErrorKind;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! Running a command line on one side, and what of it can be compared.
+//! Runs a command line on one side and normalises the result for comparison.
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};

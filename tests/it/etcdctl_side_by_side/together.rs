@@ -1,5 +1,5 @@
-//! Commands that wait for each other: locks, elections, mirrors. Ours and the
-//! reference's take turns at one member.
+//! Commands that coordinate with each other: locks, elections and mirrors. Our client and Google's
+//! share one member.
 
 use std::cell::RefCell;
 use std::io::Read as _;

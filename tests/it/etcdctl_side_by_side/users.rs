@@ -1,4 +1,4 @@
-//! Users, roles and logging in: command lines, as in `rows`.
+//! Command lines for users, roles and authentication, in the format of `rows`.
 
 /// A conversation that ends with authentication enabled and disabled again.
 pub const USERS: &str = r#"

@@ -1,5 +1,4 @@
-//! The v2 API: the same requests and command lines on both sides, and directories that
-//! go from one to the other.
+//! Compares the v2 API's requests and commands, and moves v2 data between both implementations.
 
 mod certificates;
 mod rows;

@@ -1,5 +1,4 @@
-//! `ETCDCTL_API=2 etcdctl backup`, judged by the reference's server, and endpoints out
-//! of DNS for API 2.
+//! `ETCDCTL_API=2 etcdctl backup`, verified with Google's server, and DNS discovery for API 2.
 
 use std::fs;
 use std::net::{Ipv4Addr, UdpSocket};

@@ -1,4 +1,4 @@
-//! Every command by its name: for its help, its formats and its completion.
+//! Lists of all commands, for testing help, output formats and completion.
 
 /// Each command of `etcdctl`.
 pub const CTL: &[&str] = &[

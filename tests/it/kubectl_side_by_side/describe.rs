@@ -1,9 +1,8 @@
-//! `kubectl describe` of every kind, with all that it can show and with next to nothing.
+//! `kubectl describe` for every kind, with both fully populated and minimal objects.
 //!
-//! Both programs look at the same objects, so that their words agree to the blank. Where
-//! the reference's 1.32 differs from 1.37, we follow 1.37: lines below a row say how,
-//! `-` what it leaves out and `+` what it says instead. Such pages are compared without
-//! the width of their columns.
+//! Both programs describe the same objects, so their output must match exactly. Where 1.32 differs
+//! from 1.37, we follow 1.37: `-` and `+` lines below a row give the difference. Those rows are
+//! compared ignoring column widths.
 
 use super::{Server, Side, is_age};
 use std::fs;

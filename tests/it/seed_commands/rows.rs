@@ -1,7 +1,6 @@
-//! The rows. Notes are called `000` to `004`; where one has a placeholder (`$IP1`,
-//! `<POD-NAME>`, `yaml_file`) the row gives it its value. Rows of the note `-` are ours:
-//! what a note says in words alone, what the fingers do in an editor, a look at what is true
-//! then.
+//! The commands from the notes `000` to `004`, with placeholders (`$IP1`, `<POD-NAME>`,
+//! `yaml_file`) filled in. Rows marked `-` are ours: steps that a note gives only in prose, edits
+//! made in an editor, and checks of the result.
 
 /// The note, what is typed, the exit status, and what must be printed.
 pub type Row = (&'static str, &'static str, i32, &'static [&'static str]);

@@ -1,4 +1,4 @@
-//! Users of the v2 API who come with certificates.
+//! Client certificate authentication in the v2 API.
 
 use std::fs;
 

@@ -1,4 +1,4 @@
-//! Requests and command lines of the v2 API, a table for each situation.
+//! Tables of v2 requests and command lines, one per scenario.
 
 /// Requests to a member with `--enable-v2`: the method, the path, and what the body is
 /// (`form` or `json`). `@name:password` before it is a basic authorization, and a bare
