@@ -74,12 +74,14 @@ pub enum Lack {
     Execution { home: Home },
     #[error(
         "the file system of {0} has {1} MiB left, but the lab needs {2} MiB: free up space, or \
-         set {3} to a directory on another file system", home, free, needed, home.variable
+         set {3} to a directory on another file system",
+        home, free, needed, home.variable
     )]
     Room { home: Home, free: u64, needed: u64 },
     #[error(
         "the file system of {0} has room for {1} more files (inodes), but the lab needs {2}: \
-         delete some, or set {3} to a directory on another file system", home, free, needed, home.variable
+         delete some, or set {3} to a directory on another file system",
+        home, free, needed, home.variable
     )]
     Files { home: Home, free: u64, needed: u64 },
     #[error(

@@ -1,4 +1,4 @@
-//! Colour, where it is wanted; the words mean the same without it.
+//! Optional colour. No output depends on it for its meaning.
 
 use std::{env, io::IsTerminal};
 
@@ -16,7 +16,7 @@ impl Paint {
         Self::on_terminal(std::io::stdout().is_terminal())
     }
 
-    /// The same of standard error.
+    /// Like [`Self::for_stdout`], for standard error.
     pub fn for_stderr() -> Self {
         Self::on_terminal(std::io::stderr().is_terminal())
     }
@@ -27,8 +27,8 @@ impl Paint {
         }
     }
 
-    /// What a terminal elsewhere wants, unless colours are unwanted here: a node's shell does
-    /// not see the environment in which its lab was started.
+    /// A client's preference, unless NO_COLOR is set here: a node's shell doesn't inherit the
+    /// environment in which its lab was started.
     pub fn elsewhere(wanted: bool) -> Self {
         Self {
             on: wanted && !Self::is_unwanted(),

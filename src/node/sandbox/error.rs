@@ -25,7 +25,10 @@ pub enum Error {
     Child(String),
 
     /// A fabric is already running in this session directory.
-    #[error("the lab in {} is already running (process {pid}); stop it first, or attach to it", dir.display())]
+    #[error(
+        "the lab in {} is already running (process {pid}); stop it first, or attach to it",
+        dir.display()
+    )]
     AlreadyRunning {
         /// The session directory.
         dir: PathBuf,
