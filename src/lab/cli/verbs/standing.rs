@@ -418,13 +418,10 @@ mod tests {
             "{text}"
         );
         for words in [
-            "0 of 14 labs solved, 35.2 of 140 points",
+            "14 labs available, none solved yet.",
             "Next: `kubedrill exam exam-one`",
         ] {
-            assert!(
-                text.contains(words) || text.contains("none solved"),
-                "{text}"
-            );
+            assert!(text.contains(words), "{text}");
         }
         let whole = for_people(&standing(&rows, &order(&names)), &rows, page.whole());
         assert!(

@@ -301,7 +301,7 @@ fn batch(stage: &Stage, args: &Start) -> Result<u8, Error> {
             stage.fabric.stop()?;
             stage::remove(&stage.session)?;
             let message = "another terminal stopped the lab; nothing was graded";
-            return Err(Error::Failed(message.into()));
+            return Err(Error::Usage(message.into()));
         }
         Some(exceeded) if exceeded.ends_the_nodes() => {
             stage.fabric.stop()?;
