@@ -125,7 +125,10 @@ fn parse(words: &[String]) -> Result<Options, String> {
                         's' => options.shell = true,
                         'E' => options.keep_env = true,
                         'H' => options.set_home = true,
-                        'n' | 'S' | 'A' | 'B' | 'b' | 'P' | 'N' => {}
+                        'n' | 'S' | 'A' | 'B' | 'P' | 'N' => {}
+                        'b' | 'g' => {
+                            return Err(format!("sudo: kubedrill does not support -{letter}"));
+                        }
                         'v' | 'k' | 'K' | 'l' | 'V' | 'h' => options.only = Some(letter),
                         'u' => {
                             options.user = Some(argument(tail)?);
@@ -135,8 +138,8 @@ fn parse(words: &[String]) -> Result<Options, String> {
                             options.directory = Some(PathBuf::from(argument(tail)?));
                             break;
                         }
-                        // Accepted and ignored: prompt, group and so on.
-                        'p' | 'g' | 'C' | 'T' | 'r' | 't' => {
+                        // Accepted and ignored: prompt, timeout and so on.
+                        'p' | 'C' | 'T' | 'r' | 't' => {
                             argument(tail)?;
                             break;
                         }
@@ -286,6 +289,7 @@ mod tests {
         assert_eq!(parsed("-u etcd -- ls -l").command, ["ls", "-l"]);
         assert_eq!(parsed("-uetcd id").user.as_deref(), Some("etcd"));
         assert!(parse(&[]).is_err());
+        assert!(parse(&["-getcd", "id"].map(String::from)).is_err());
         assert!(parse(&["-q".to_owned()]).is_err());
     }
 
