@@ -41,7 +41,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "etcd/wire",
         ],
     ),
-    ("kube/api", &[]),
+    ("kube/api", &["base/go"]),
     ("kube/component", &["base/go", "base/net", "kube/api"]),
     (
         "kube/client",
@@ -83,11 +83,18 @@ const ARROWS: &[(&str, &[&str])] = &[
     ),
     (
         "lab/format",
-        &["etcd/bolt", "etcd/wal", "kube/api", "node/sandbox"],
+        &[
+            "base/go",
+            "etcd/bolt",
+            "etcd/wal",
+            "kube/api",
+            "node/sandbox",
+        ],
     ),
     (
         "lab/grade",
         &[
+            "base/go",
             "base/net",
             "etcd/bolt",
             "etcd/mvcc",
@@ -125,7 +132,6 @@ const MAY_BE_UNSAFE: &[&str] = &["node/sandbox"];
 const LONG: usize = 600;
 const MAY_BE_LONG: &[(&str, usize)] = &[
     // One table each.
-    ("src/kube/kubectl/commands.rs", 1400),
     ("src/kube/api/table/rows.rs", 900),
     // One protocol, algorithm or state each; to be split when they change next.
     ("src/kube/controllers/deployment.rs", 900),
@@ -157,6 +163,32 @@ struct Ban {
 }
 
 const BANS: &[Ban] = &[
+    Ban {
+        crates: &[
+            "etcd/ctl",
+            "etcd/server",
+            "kube/api",
+            "kube/apiserver",
+            "kube/client",
+            "kube/component",
+            "kube/controllers",
+            "kube/kubectl",
+            "kube/scheduler",
+            "lab/grade",
+            "node/kubelet",
+        ],
+        words: &[
+            "unknown flag:",
+            "flag provided but not defined",
+            "flag needs an argument",
+            "strconv.",
+            "\"TRUE\"",
+            "µs",
+            "%m%d %H",
+            "granit_parser",
+        ],
+        why: "flags, numbers, durations, klog lines and YAML are implemented once, in base/go",
+    },
     Ban {
         crates: &[
             "etcd/ctl",

@@ -8,6 +8,8 @@
 
 use std::io::Write;
 
+use crate::pflag::{Flag, FlagSet, Kind};
+
 /// In a script, the name of the program.
 const NAME: &str = "PROGRAM";
 
@@ -135,18 +137,9 @@ pub fn script(shell: &str, program: &str, described: bool) -> Option<String> {
     })
 }
 
-/// What a program knows of a flag.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Known {
-    /// Its long name.
-    pub name: &'static str,
-    /// Whether it needs a value, which may be the next word.
-    pub wants_value: bool,
-}
-
 /// What is asked for at the cursor.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Wanted<'a> {
+enum Wanted<'a> {
     /// A word of its own: a command, an argument, a flag.
     Word,
     /// The value of a flag.
@@ -163,14 +156,100 @@ pub enum Wanted<'a> {
     UnknownFlag(String),
 }
 
-/// Says what the `last` word stands for, after the words `before`. `long` and `short` know
-/// the flags by name and by letter.
-pub fn wanted<'a>(
-    before: &[impl AsRef<[u8]>],
+/// What remains for the program to complete after [`request`].
+pub enum Request<'a> {
+    /// Nothing: the cursor is on a flag's name, or the line has an error.
+    Answered(Answer),
+    /// The value of a flag.
+    Value {
+        /// The flag's long name.
+        flag: &'static str,
+        /// The part of the value that has been typed.
+        typed: &'a str,
+    },
+    /// A subcommand or an argument.
+    Word,
+}
+
+/// Parses the words `before` the cursor into the `flags` of `command`, and completes the `last`
+/// word if the flags alone determine the answer.
+pub fn request<'a>(
+    command: &str,
+    flags: &mut FlagSet,
+    mut before: &[impl AsRef<[u8]>],
     last: &'a str,
-    long: impl Fn(&str) -> Option<Known>,
-    short: impl Fn(char) -> Option<Known>,
-) -> Wanted<'a> {
+) -> Request<'a> {
+    let wanted = wanted(flags, before, last);
+    if let Wanted::Value { apart: true, .. } = wanted {
+        before = &before[..before.len() - 1];
+    }
+    Request::Answered(match (flags.parse(before), wanted) {
+        (Err(error), _) => Answer::failed(format!(
+            "Error while parsing flags from args {}: {error}",
+            shown(before)
+        )),
+        (_, Wanted::UnknownFlag(name)) => Answer::failed(format!(
+            "Subcommand '{command}' does not support flag '{name}'"
+        )),
+        _ if flags.boolean("help") => Answer::of(Vec::new(), Directive::NoFiles),
+        (_, Wanted::Value { flag, typed, .. }) => return Request::Value { flag, typed },
+        _ if last.starts_with('-') && flags.dash.is_none() => {
+            Answer::of(flag_names(flags, last), Directive::NoFiles)
+        }
+        _ => return Request::Word,
+    })
+}
+
+/// The answer if `words` don't name a command.
+pub fn unknown_command(words: &[impl AsRef<[u8]>]) -> Answer {
+    Answer::failed(format!(
+        "unable to find a command for arguments: {}",
+        shown(words)
+    ))
+}
+
+/// The required flags that are not set yet and begin with `start`.
+pub fn required_flags(flags: &FlagSet, start: &str) -> Vec<Candidate> {
+    candidates(&crate::cobra::missing(flags), start)
+}
+
+/// The missing required flags, or else all that can still be added, inherited ones first.
+fn flag_names(flags: &FlagSet, start: &str) -> Vec<Candidate> {
+    let required = required_flags(flags, start);
+    if !required.is_empty() {
+        return required;
+    }
+    let mut offered: Vec<_> = flags
+        .flags()
+        .filter(|flag| matches!(flag.kind, Kind::List | Kind::Array) || !flags.changed(flag.name))
+        .filter(|flag| flag.deprecated.is_none())
+        .collect();
+    offered.sort_by_key(|flag| (flags.is_own(flag.name), flag.name));
+    candidates(&offered, start)
+}
+
+fn candidates(flags: &[&Flag], start: &str) -> Vec<Candidate> {
+    let mut candidates = Vec::new();
+    for flag in flags {
+        candidates.push((format!("--{}", flag.name), flag.help));
+        candidates.extend(flag.short.map(|letter| (format!("-{letter}"), flag.help)));
+    }
+    candidates.retain(|(name, _)| name.starts_with(start));
+    candidates
+}
+
+/// `[a b]`, as Go prints a slice.
+fn shown(words: &[impl AsRef<[u8]>]) -> String {
+    let words: Vec<_> = words
+        .iter()
+        .map(|word| String::from_utf8_lossy(word.as_ref()))
+        .collect();
+    format!("[{}]", words.join(" "))
+}
+
+/// Classifies the `last` word, given the words `before` it.
+fn wanted<'a>(flags: &FlagSet, before: &[impl AsRef<[u8]>], last: &'a str) -> Wanted<'a> {
+    let short = |letter| flags.by_shorthand(letter);
     if before.iter().any(|word| word.as_ref() == b"--") {
         return Wanted::Word;
     }
@@ -178,8 +257,8 @@ pub fn wanted<'a>(
         && flag.starts_with('-')
     {
         let known = match flag.strip_prefix("--") {
-            Some(name) => long(name),
-            None => flag.chars().last().and_then(&short),
+            Some(name) => flags.by_name(name),
+            None => flag.chars().last().and_then(short),
         };
         return match known {
             Some(known) => Wanted::Value {
@@ -202,11 +281,11 @@ pub fn wanted<'a>(
     };
     let letter = word.chars().last();
     let (known, name) = match word.strip_prefix("--") {
-        Some(name) => (long(name), name.to_owned()),
+        Some(name) => (flags.by_name(name), name.to_owned()),
         None => (letter.and_then(short), letter.into_iter().collect()),
     };
     match known {
-        Some(known) if known.wants_value => Wanted::Value {
+        Some(known) if known.implied.is_none() => Wanted::Value {
             flag: known.name,
             typed: last,
             apart: true,
@@ -221,25 +300,11 @@ mod tests {
     use super::*;
 
     fn at(before: &[&str], last: &str) -> String {
-        let known = |name: &'static str| Known {
-            name,
-            wants_value: name == "output",
-        };
-        let wanted = wanted(
-            before,
-            last,
-            |name| match name {
-                "output" => Some(known("output")),
-                "watch" => Some(known("watch")),
-                _ => None,
-            },
-            |letter| match letter {
-                'o' => Some(known("output")),
-                'w' => Some(known("watch")),
-                _ => None,
-            },
-        );
-        format!("{wanted:?}")
+        let flags = [
+            Flag::new("output", Kind::Text, "", "").short('o'),
+            Flag::new("watch", Kind::Bool, "", "").short('w'),
+        ];
+        format!("{:?}", wanted(&FlagSet::new(&flags, &[]), before, last))
     }
 
     #[test]

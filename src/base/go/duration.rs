@@ -29,6 +29,13 @@ pub fn duration(duration: Duration) -> String {
     text + &seconds + "s"
 }
 
+/// Like [`duration`], for a number of nanoseconds that may be negative.
+#[must_use]
+pub fn signed_duration(nanos: i64) -> String {
+    let sign = if nanos < 0 { "-" } else { "" };
+    sign.to_owned() + &duration(Duration::from_nanos(nanos.unsigned_abs()))
+}
+
 /// `nanos / scale` in decimal, without zeros at the end.
 fn with_fraction(nanos: u128, scale: u128) -> String {
     let (whole, rest) = (nanos / scale, nanos % scale);
@@ -47,7 +54,8 @@ fn with_fraction(nanos: u128, scale: u128) -> String {
 /// Go's texts (`time.ParseDuration`): `time: invalid duration "x"`,
 /// `time: missing unit in duration "5"`, `time: unknown unit "y" in duration "5y"`.
 pub fn parse_duration(text: &str) -> Result<i64, String> {
-    let invalid = || format!("time: invalid duration {text:?}");
+    let quoted = crate::quote(text);
+    let invalid = || format!("time: invalid duration {quoted}");
     let (negative, mut rest) = match text.as_bytes().first() {
         Some(b'-') => (true, &text[1..]),
         Some(b'+') => (false, &text[1..]),
@@ -61,12 +69,9 @@ pub fn parse_duration(text: &str) -> Result<i64, String> {
     }
     let mut total: i128 = 0;
     while !rest.is_empty() {
-        let number_end = rest
-            .find(|c: char| !c.is_ascii_digit() && c != '.')
-            .unwrap_or(rest.len());
-        let (number, after) = rest.split_at(number_end);
-        let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
-        if (whole.is_empty() && fraction.is_empty()) || fraction.contains('.') {
+        let (whole, after) = split_digits(rest);
+        let (fraction, after) = after.strip_prefix('.').map_or(("", after), split_digits);
+        if whole.is_empty() && fraction.is_empty() {
             return Err(invalid());
         }
         let unit_end = after
@@ -74,10 +79,10 @@ pub fn parse_duration(text: &str) -> Result<i64, String> {
             .unwrap_or(after.len());
         let (unit, next) = after.split_at(unit_end);
         if unit.is_empty() {
-            return Err(format!("time: missing unit in duration {text:?}"));
+            return Err(format!("time: missing unit in duration {quoted}"));
         }
         let scale = unit_nanos(unit)
-            .ok_or_else(|| format!("time: unknown unit {unit:?} in duration {text:?}"))?;
+            .ok_or_else(|| format!("time: unknown unit {unit:?} in duration {quoted}"))?;
         if !whole.is_empty() {
             total += i128::from(whole.parse::<i64>().map_err(|_| invalid())?) * scale;
         }
@@ -90,6 +95,10 @@ pub fn parse_duration(text: &str) -> Result<i64, String> {
     }
     let total = if negative { -total } else { total };
     i64::try_from(total).map_err(|_| invalid())
+}
+
+fn split_digits(text: &str) -> (&str, &str) {
+    text.split_at(text.bytes().take_while(u8::is_ascii_digit).count())
 }
 
 fn unit_nanos(unit: &str) -> Option<i128> {
@@ -132,6 +141,10 @@ mod tests {
             parse_duration("x"),
             Err("time: invalid duration \"x\"".into())
         );
+        assert_eq!(
+            parse_duration("1.2.3s").unwrap_err(),
+            r#"time: missing unit in duration "1.2.3s""#
+        );
         for long in ["99999999999h", "999999999999999999999999999999h"] {
             assert!(parse_duration(long).is_err());
         }
@@ -140,6 +153,7 @@ mod tests {
 
     #[test]
     fn writes_what_go_writes() {
+        assert_eq!(signed_duration(-5_000_000_000), "-5s");
         for (nanos, text) in [
             (0, "0s"),
             (1, "1ns"),

@@ -1,67 +1,28 @@
-//! Go's words for errors of the operating system and of TLS, and for spans of time: the
-//! programs that ours stand for are written in Go, and people search for what those say.
+//! The behaviour of Go's standard library, and of the Go libraries that etcd and Kubernetes use,
+//! wherever it shows in a program's input, output or error messages.
 //!
-//! Source: Go 1.22, `crypto/tls/alert.go`, `crypto/x509/verify.go`, `syscall/zerrors_*.go`.
-//! Where Go has no such error, the words are of the same kind.
+//! Each module is the only implementation of its subject in kubedrill. Network and TLS errors
+//! are in the crate `net`.
 
 #![forbid(unsafe_code)]
 
+pub mod cobra;
 pub mod completion;
 mod duration;
+pub mod flag;
+pub mod fmt;
+pub mod humanize;
+pub mod json;
+pub mod klog;
+pub mod os;
+pub mod pflag;
+pub mod strconv;
+pub mod tabwriter;
+pub mod template;
+pub mod yaml;
 mod zone;
 
-use std::io;
-
-pub use duration::{duration, parse_duration};
+pub use duration::{duration, parse_duration, signed_duration};
+pub use os::{directory_mode, errno};
+pub use strconv::quote;
 pub use zone::local_zone;
-
-/// An error of the operating system: `no such file or directory`.
-#[must_use]
-pub fn errno(error: &io::Error) -> String {
-    plain(&error.to_string())
-}
-
-/// The mode of a directory as `os.FileMode` prints it: `drwxr-xr-x`, `dtrwxrwxrwx`.
-#[must_use]
-pub fn directory_mode(mode: u32) -> String {
-    const SPECIAL: [(u32, char); 3] = [(0o4000, 'u'), (0o2000, 'g'), (0o1000, 't')];
-    let special = SPECIAL
-        .iter()
-        .filter(|(bit, _)| mode & bit != 0)
-        .map(|(_, letter)| *letter);
-    let access = (0..9).map(|at| match mode & (0o400 >> at) {
-        0 => '-',
-        _ => ['r', 'w', 'x'][at % 3],
-    });
-    std::iter::once('d').chain(special).chain(access).collect()
-}
-
-/// Without the number, and in small letters at the start.
-fn plain(text: &str) -> String {
-    let text = text.split(" (os error").next().unwrap_or(text);
-    let mut letters = text.chars();
-    match letters.next() {
-        Some(first) => first.to_lowercase().chain(letters).collect(),
-        None => String::new(),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn modes_read_as_go_prints_them() {
-        assert_eq!(directory_mode(0o40_755), "drwxr-xr-x");
-        assert_eq!(directory_mode(0o41_777), "dtrwxrwxrwx");
-        assert_eq!(directory_mode(0o42_700), "dgrwx------");
-    }
-
-    #[test]
-    fn errors_are_said_as_go_says_them() {
-        assert_eq!(
-            errno(&io::Error::from_raw_os_error(2)),
-            "no such file or directory"
-        );
-    }
-}

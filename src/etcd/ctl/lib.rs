@@ -22,7 +22,6 @@ mod concurrency;
 mod etcdutl;
 mod exit;
 mod flags;
-mod go;
 mod json;
 mod log;
 mod password;

@@ -5,7 +5,7 @@
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum UrlError {
     /// Not a URL at all; the reason is `net/url`'s.
-    #[error("parse {}: {reason}", crate::go::quote::quote(.url.as_bytes()))]
+    #[error("parse {}: {reason}", go::quote(.url.as_bytes()))]
     Parse {
         /// As typed.
         url: String,
@@ -69,7 +69,7 @@ fn check_one(url: &str) -> Result<String, UrlError> {
         if !port[1..].bytes().all(|b| b.is_ascii_digit()) {
             return Err(parse_error(format!(
                 "invalid port {} after host",
-                crate::go::quote::quote(port.as_bytes())
+                go::quote(port.as_bytes())
             )));
         }
     }

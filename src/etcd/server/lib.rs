@@ -17,7 +17,6 @@ mod rpc;
 mod run;
 mod schema;
 pub mod server;
-pub mod size;
 pub mod tls;
 mod token;
 pub mod transport;

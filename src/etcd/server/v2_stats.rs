@@ -233,7 +233,7 @@ impl Stats {
             start_time: self.started,
             leader_info: LeaderInfo {
                 leader: &known.leader,
-                uptime: uptime(known.leader_since.1.elapsed()),
+                uptime: go::duration(known.leader_since.1.elapsed()),
                 start_time: known.leader_since.0,
             },
             recv_append_request_cnt: known.received.0,
@@ -259,29 +259,5 @@ impl Stats {
                 .map(|(id, stats)| (format!("{id:x}"), stats.shown()))
                 .collect(),
         })
-    }
-}
-
-/// A duration as Go prints it: `1h2m3.5s`, `1.5ms`.
-fn uptime(duration: Duration) -> String {
-    let nanos = duration.as_nanos();
-    let decimal = |number: f64, unit: &str| format!("{number}{unit}");
-    match nanos {
-        0..1_000 => format!("{nanos}ns"),
-        1_000..1_000_000 => decimal(nanos as f64 / 1e3, "µs"),
-        1_000_000..1_000_000_000 => decimal(nanos as f64 / 1e6, "ms"),
-        _ => {
-            let seconds = duration.as_secs();
-            let (hours, minutes) = (seconds / 3600, seconds / 60 % 60);
-            let fraction = format!("{:09}", duration.subsec_nanos());
-            let fraction = fraction.trim_end_matches('0');
-            let point = if fraction.is_empty() { "" } else { "." };
-            let rest = format!("{}{point}{fraction}s", seconds % 60);
-            match (hours, minutes) {
-                (0, 0) => rest,
-                (0, minutes) => format!("{minutes}m{rest}"),
-                (hours, minutes) => format!("{hours}h{minutes}m{rest}"),
-            }
-        }
     }
 }

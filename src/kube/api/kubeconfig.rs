@@ -71,7 +71,7 @@ const FILE_FIELDS: &[(Section, &str)] = &[
 /// The text is not YAML, or not a mapping.
 pub fn parse(path: &str, text: &str) -> Result<Value, KubeconfigError> {
     let unreadable = |why: String| KubeconfigError::Unreadable(path.to_owned(), why);
-    match crate::yaml::parse_one(text) {
+    match go::yaml::parse_one(text) {
         Ok(Value::Null) => Ok(empty()),
         Ok(value @ Value::Object(_)) => Ok(value),
         Ok(_) => Err(unreadable("it is not a mapping of kind Config".to_owned())),

@@ -1,6 +1,5 @@
 //! Kubernetes objects without IO: the table of kinds, selectors, patches, validation,
-//! defaults, table columns, schemas, JSONPath, YAML, request building; and the shape of
-//! klog's lines and Go's words for errors.
+//! defaults, table columns, schemas, JSONPath, request building.
 //!
 //! An object is a [`serde_json::Value`] whose maps are sorted by key.
 
@@ -11,12 +10,9 @@ pub mod autoscaling;
 pub mod certificate;
 pub mod defaults;
 mod events;
-pub mod gofmt;
-pub mod gotemplate;
+pub mod flags;
 pub mod image;
 pub mod jsonpath;
-pub mod klog;
-pub mod known_flags;
 pub mod kubeconfig;
 mod names;
 pub mod object;
@@ -36,4 +32,3 @@ pub mod threeway;
 pub mod time;
 pub mod typed;
 pub mod validate;
-pub mod yaml;

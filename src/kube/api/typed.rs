@@ -3,7 +3,6 @@
 //!
 //! The numbers of the protobuf form are in the same order, but for a few late fields.
 
-use crate::gofmt::json_compact;
 use crate::protobuf::place;
 use crate::resources;
 use crate::schema::{Struct, Type};
@@ -21,7 +20,7 @@ pub fn json_pretty(object: &Value) -> String {
     let mut out = String::new();
     match shape {
         Some(shape) => structure(object, &shape, 0, &mut out),
-        None => return crate::gofmt::json_pretty(object),
+        None => return go::json::pretty(object),
     }
     out.push('\n');
     out
@@ -35,7 +34,7 @@ fn line(depth: usize, out: &mut String) {
 
 fn structure(value: &Value, shape: &Arc<Struct>, depth: usize, out: &mut String) {
     let Some(map) = value.as_object().filter(|map| !map.is_empty()) else {
-        out.push_str(&json_compact(value));
+        out.push_str(&go::json::compact(value));
         return;
     };
     let mut keys: Vec<&String> = map.keys().collect();
@@ -65,7 +64,7 @@ fn entries<'v>(
         }
         line(depth + 1, out);
         // Writing to a String cannot fail.
-        let _ = write!(out, "{}: ", json_compact(&Value::from(key.as_str())));
+        let _ = write!(out, "{}: ", go::json::compact(&Value::from(key.as_str())));
         any(value, kind(key), depth + 1, out);
     }
     line(depth, out);
@@ -98,7 +97,7 @@ fn any(value: &Value, kind: Option<&Type>, depth: usize, out: &mut String) {
             };
             entries(map.iter(), |_| item, depth, out);
         }
-        _ => out.push_str(&json_compact(value)),
+        _ => out.push_str(&go::json::compact(value)),
     }
 }
 

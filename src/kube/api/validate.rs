@@ -130,8 +130,8 @@ impl FieldError {
 /// A value as Go's error texts show it.
 fn shown(value: &Value) -> String {
     match value {
-        Value::String(text) => crate::gofmt::quote(text),
-        other => crate::gofmt::json_compact(other),
+        Value::String(text) => go::quote(text),
+        other => go::json::compact(other),
     }
 }
 

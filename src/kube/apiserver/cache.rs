@@ -143,7 +143,7 @@ impl Cache {
         loop {
             let ready = self.state.lock().ready;
             if !ready && let Err(error) = self.fill().await {
-                component::log::warning(&format!(
+                go::klog::warning(&format!(
                     "cacher ({}): unexpected ListAndWatch error: {error}; reinitializing...",
                     self.prefix
                         .trim_start_matches("/registry/")

@@ -83,9 +83,8 @@ impl Encryption {
                 path.display().to_string()
             )
         };
-        let text = std::fs::read_to_string(path).map_err(|error| wrong(error.to_string()))?;
-        let mut documents =
-            kube_api::yaml::parse_documents(&text).map_err(|e| wrong(e.to_string()))?;
+        let text = std::fs::read_to_string(path).map_err(|error| wrong(go::errno(&error)))?;
+        let mut documents = go::yaml::parse_documents(&text).map_err(|e| wrong(e.to_string()))?;
         let config = documents.pop().filter(|_| documents.is_empty());
         let config = config.ok_or_else(|| wrong("expected one document".into()))?;
         Self::parse(&config)

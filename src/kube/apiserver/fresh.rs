@@ -8,7 +8,7 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use kube_api::klog;
+use go::klog;
 use parking_lot::Mutex;
 
 /// File metadata used to detect changes; `None` if the file is missing.
@@ -55,13 +55,13 @@ impl<T: Clone> Fresh<T> {
                 Ok(new) => {
                     made.1 = new;
                     let text = "Loaded new certificates";
-                    component::log::info(&klog::structured(text, &[("name", &name)]));
+                    go::klog::info(&klog::structured(text, &[("name", &name)]));
                 }
                 Err(error) => {
                     let text = "Failed to load new certificates, keeping the old ones";
                     let fields = [("err", error.to_string()), ("name", name)];
                     let fields = fields.each_ref().map(|(key, value)| (*key, value.as_str()));
-                    component::log::error(&klog::structured(text, &fields));
+                    go::klog::error(&klog::structured(text, &fields));
                 }
             }
             made.0 = now;

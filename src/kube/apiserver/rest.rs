@@ -116,7 +116,7 @@ pub fn formatted(code: u16, value: &Value, yaml: bool) -> Response<Body> {
     if !yaml {
         return json_response(code, value);
     }
-    let mut response = Response::new(body(kube_api::yaml::to_string(value)));
+    let mut response = Response::new(body(go::yaml::to_string(value)));
     *response.status_mut() = StatusCode::from_u16(code).unwrap_or(StatusCode::OK);
     let yaml = http::HeaderValue::from_static("application/yaml");
     response.headers_mut().insert("content-type", yaml);

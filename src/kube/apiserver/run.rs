@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use component::flags::{Flags, Kind, Table};
-use component::log;
+use go::klog;
+use kube_api::flags::{Flags, Kind, Table};
 use kube_api::resources;
 use net::http::{Handler, Keepalive, Server, ServerOptions};
 use net::tls::ServerConfig;
@@ -34,7 +34,7 @@ const FLAGS: Table = Table {
         ("advertise-address", Kind::Value),
         (
             "allow-privileged",
-            Kind::Accepted("privileged containers are always allowed"),
+            Kind::AcceptedSwitch("privileged containers are always allowed"),
         ),
         ("anonymous-auth", Kind::Switch),
         ("api-audiences", Kind::Value),
@@ -67,7 +67,7 @@ const FLAGS: Table = Table {
         ("enable-admission-plugins", Kind::Value),
         (
             "enable-bootstrap-token-auth",
-            Kind::Accepted("bootstrap tokens are not implemented"),
+            Kind::AcceptedSwitch("bootstrap tokens are not implemented"),
         ),
         ("encryption-provider-config", Kind::Value),
         (
@@ -82,7 +82,7 @@ const FLAGS: Table = Table {
             Kind::Refused("objects always live under /registry"),
         ),
         ("etcd-servers", Kind::Value),
-        ("event-ttl", Kind::Value),
+        ("event-ttl", Kind::Duration),
         (
             "feature-gates",
             Kind::Accepted("feature gates are fixed at the 1.32 defaults"),
@@ -91,7 +91,7 @@ const FLAGS: Table = Table {
         ("kubelet-client-certificate", Kind::Value),
         ("kubelet-client-key", Kind::Value),
         ("kubelet-preferred-address-types", Kind::Value),
-        ("profiling", Kind::Accepted("there is no profiler")),
+        ("profiling", Kind::AcceptedSwitch("there is no profiler")),
         (
             "proxy-client-cert-file",
             Kind::Accepted("API aggregation is not implemented"),
@@ -122,14 +122,14 @@ const FLAGS: Table = Table {
             "runtime-config",
             Kind::Accepted("the served versions are fixed"),
         ),
-        ("secure-port", Kind::Value),
+        ("secure-port", Kind::Int),
         ("service-account-issuer", Kind::Value),
         ("service-account-key-file", Kind::Value),
         (
             "service-account-lookup",
-            Kind::Accepted("accounts are always looked up"),
+            Kind::AcceptedSwitch("accounts are always looked up"),
         ),
-        ("service-account-max-token-expiration", Kind::Value),
+        ("service-account-max-token-expiration", Kind::Duration),
         ("service-account-signing-key-file", Kind::Value),
         ("service-cluster-ip-range", Kind::Value),
         ("service-node-port-range", Kind::Value),
@@ -159,7 +159,6 @@ const FLAGS: Table = Table {
             "token-auth-file",
             Kind::Refused("static tokens are not implemented"),
         ),
-        ("v", Kind::Value),
     ],
     beyond: include_str!("flags/kube-apiserver.txt"),
 };
@@ -188,8 +187,7 @@ fn network(text: &str) -> Result<(Ipv4Addr, u8), String> {
 }
 
 fn settings(flags: &Flags) -> Result<Settings, String> {
-    let error = |e: component::flags::FlagError| e.to_string();
-    let port = flags.number("secure-port", 6443).map_err(error)?;
+    let port = flags.number("secure-port", 6443);
     let address = flags
         .get("advertise-address")
         .or(flags.get("bind-address").filter(|a| *a != "0.0.0.0"))
@@ -228,15 +226,11 @@ fn settings(flags: &Flags) -> Result<Settings, String> {
                 .unwrap_or("10.0.0.0/24"),
         )?,
         node_ports,
-        event_ttl: i64::try_from(flags.duration("event-ttl", 3_600_000).map_err(error)? / 1000)
-            .unwrap_or(3600),
+        event_ttl: i64::try_from(flags.duration_ms("event-ttl", 3_600_000) / 1000).unwrap_or(3600),
         address_types: types,
         disabled_admission: flags.all("disable-admission-plugins"),
         max_token_seconds: i64::try_from(
-            flags
-                .duration("service-account-max-token-expiration", 0)
-                .map_err(error)?
-                / 1000,
+            flags.duration_ms("service-account-max-token-expiration", 0) / 1000,
         )
         .unwrap_or(0),
     })
@@ -260,7 +254,8 @@ fn etcd_client(flags: &Flags) -> Result<Etcd, String> {
 }
 
 fn tokens(flags: &Flags) -> Result<Tokens, String> {
-    let read = |path: &str| std::fs::read(path).map_err(|e| format!("open {path}: {e}"));
+    let read =
+        |path: &str| std::fs::read(path).map_err(|e| format!("open {path}: {}", go::errno(&e)));
     let signing = flags
         .get("service-account-signing-key-file")
         .map(read)
@@ -408,11 +403,11 @@ async fn serve(flags: Flags) -> Result<(), String> {
         .map_err(|e| format!("failed to create listener: failed to listen on {address}: {e}"))?;
     fill_caches(&app).await;
     tokio::spawn(Arc::clone(&app).drop_unused_caches());
-    log::info(&format!("Serving securely on {address}"));
+    klog::info(&format!("Serving securely on {address}"));
     let hook = Arc::clone(&app);
     tokio::spawn(async move {
         while let Err(error) = crate::bootstrap::bootstrap(&hook).await {
-            log::warning(&format!("bootstrap objects: {error}"));
+            klog::warning(&format!("bootstrap objects: {error}"));
             tokio::time::sleep(Duration::from_millis(200)).await;
         }
         hook.bootstrapped.store(true, Ordering::Relaxed);
@@ -429,7 +424,7 @@ async fn serve(flags: Flags) -> Result<(), String> {
                     ));
                 }
                 Err(error) => {
-                    log::warning(&format!("accept: {error}"));
+                    klog::warning(&format!("accept: {error}"));
                     tokio::time::sleep(Duration::from_millis(50)).await;
                 }
             }
@@ -471,13 +466,13 @@ async fn wait_for_etcd(app: &App) {
             return;
         }
         for (address, trouble) in app.etcd.troubles() {
-            log::warning(&format!(
+            klog::warning(&format!(
                 "[core] grpc: addrConn.createTransport failed to connect to {{Addr: {address:?}, \
                  ServerName: {address:?}, }}. Err: {trouble}"
             ));
         }
     }
-    log::fatal("Error creating leases: error creating storage factory: context deadline exceeded");
+    klog::fatal("Error creating leases: error creating storage factory: context deadline exceeded");
 }
 
 async fn connection(app: Arc<App>, tls: ServerConfig, stream: net::Stream) {

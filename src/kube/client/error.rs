@@ -77,7 +77,7 @@ pub(crate) fn failure(status: StatusCode, body: &[u8]) -> Error {
         429 => ("TooManyRequests", "the server has received too many requests and has asked us to try again later".to_owned()),
         503 => ("ServiceUnavailable", "the server is currently unable to handle the request".to_owned()),
         504 => ("Timeout", "the server was unable to return a response in the time allotted, but may still be processing the request".to_owned()),
-        500.. => ("InternalError", format!("an error on the server ({}) has prevented the request from succeeding", kube_api::gofmt::quote(&said))),
+        500.. => ("InternalError", format!("an error on the server ({}) has prevented the request from succeeding", go::quote(&said))),
         _ => ("", format!("the server responded with the status code {} but did not return more information", status.as_u16())),
     };
     Error::Status {

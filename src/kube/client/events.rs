@@ -87,7 +87,7 @@ async fn deliver(client: &Client, event: &Value) {
     while let Err(error) = write(client, event).await {
         if !is_temporary(&error) {
             if !(error.is_terminating() || error.is_not_found() || error.is_conflict()) {
-                component::log::warning(&format!("event {}: {error}", text(event, "reason")));
+                go::klog::warning(&format!("event {}: {error}", text(event, "reason")));
             }
             return;
         }

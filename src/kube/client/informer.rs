@@ -156,7 +156,7 @@ impl Store {
                     failures += 1;
                     // A moment's silence is no news, and a long one is told less often.
                     if failures > 4 && failures.is_power_of_two() {
-                        component::log::warning(&format!(
+                        go::klog::warning(&format!(
                             "failed to list *v1.{}: {error}",
                             self.resource.kind
                         ));

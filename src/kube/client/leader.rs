@@ -5,8 +5,8 @@
 
 use std::time::Duration;
 
-use component::log;
 use component::{hostname, now_micro, uuid};
+use go::klog;
 use kube_api::object::{self, set, text};
 use kube_api::resources;
 use serde_json::json;
@@ -58,7 +58,7 @@ async fn try_hold(client: &Client, name: &str, identity: &str) -> Result<bool, E
 /// if the lease cannot be renewed.
 pub async fn lead(client: &Client, name: &'static str, lost: fn() -> !) {
     let identity = format!("{}_{}", hostname(), uuid());
-    log::info(&format!(
+    klog::info(&format!(
         "attempting to acquire leader lease kube-system/{name}..."
     ));
     let mut pause = Duration::from_millis(50);
@@ -68,7 +68,7 @@ pub async fn lead(client: &Client, name: &'static str, lost: fn() -> !) {
             Ok(false) => tokio::time::sleep(RETRY).await,
             Err(error) => {
                 if pause > Duration::from_millis(500) {
-                    log::error(&format!(
+                    klog::error(&format!(
                         "error retrieving resource lock kube-system/{name}: {error}"
                     ));
                 }
@@ -77,7 +77,7 @@ pub async fn lead(client: &Client, name: &'static str, lost: fn() -> !) {
             }
         }
     }
-    log::info(&format!("successfully acquired lease kube-system/{name}"));
+    klog::info(&format!("successfully acquired lease kube-system/{name}"));
     let client = client.clone();
     tokio::spawn(async move {
         let mut last = tokio::time::Instant::now();

@@ -100,7 +100,7 @@ where
                     && !error.is_conflict()
                     && !error.is_not_found()
                 {
-                    component::log::warning(&format!("{name}: {key}: {error}"));
+                    go::klog::warning(&format!("{name}: {key}: {error}"));
                 }
                 queue.done(key, result.is_err());
             }

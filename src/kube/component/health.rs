@@ -10,7 +10,7 @@ use net::http::{Body, Handler, Incoming, Server};
 use net::tls::{self, ClientAuth, ServerConfig};
 use tokio::net::TcpListener;
 
-use crate::flags::Flags;
+use kube_api::flags::Flags;
 
 /// Serves `/healthz`, `/livez` and `/readyz` on `--bind-address` and `--secure-port`, in
 /// the background; the port 0 means that nothing is served.
@@ -18,9 +18,7 @@ use crate::flags::Flags;
 /// # Errors
 /// A flag makes no sense, or the port is taken.
 pub async fn serve(flags: &Flags, default_port: i64) -> Result<(), String> {
-    let port = flags
-        .number("secure-port", default_port)
-        .map_err(|e| e.to_string())?;
+    let port = flags.number("secure-port", default_port);
     if port == 0 {
         return Ok(());
     }

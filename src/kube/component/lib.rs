@@ -1,16 +1,19 @@
-//! What the programs of the control plane share, like `k8s.io/component-base`: flags,
-//! logging, start and shutdown, and the health port.
+//! What the programs of the control plane share, like `k8s.io/component-base`: the command
+//! line, start and shutdown, and the health port.
 
 #![forbid(unsafe_code)]
 
 use std::ffi::OsString;
+use std::io::Write as _;
 use std::pin::Pin;
 use std::process::ExitCode;
 
-pub mod flags;
+use kube_api::flags;
+
 pub mod health;
 mod host;
-pub mod log;
+
+use go::klog;
 
 pub use host::{hostname, now, now_micro, random, uuid};
 
@@ -25,32 +28,9 @@ pub fn run(
     table: flags::Table,
     work: fn(flags::Flags) -> Work,
 ) -> ExitCode {
-    let words = args.get(1..).unwrap_or_default();
-    if words.iter().any(|w| w == "--help" || w == "-h") {
-        println!("Usage:\n  {name} [flags]\n\nFlags:");
-        for (flag, kind) in table.own {
-            match kind {
-                flags::Kind::Refused(why) => println!("      --{flag} (not supported: {why})"),
-                flags::Kind::Accepted(why) => println!("      --{flag} (accepted: {why})"),
-                _ => println!("      --{flag}"),
-            }
-        }
-        println!("\nOther flags, which are either accepted and ignored, or refused:");
-        for (name, flag) in kube_api::known_flags::all(table.beyond) {
-            println!("      --{name} ({flag})");
-        }
-        return ExitCode::SUCCESS;
-    }
-    if words.iter().any(|w| w == "--version") {
-        println!("Kubernetes {}", kube_api::openapi::VERSION);
-        return ExitCode::SUCCESS;
-    }
-    let flags = match flags::Flags::parse(table, words) {
+    let flags = match parse(name, &args, table) {
         Ok(flags) => flags,
-        Err(error) => {
-            eprintln!("Error: {error}");
-            return ExitCode::FAILURE;
-        }
+        Err(code) => return code,
     };
     let runtime = match tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
@@ -66,13 +46,45 @@ pub fn run(
     match runtime.block_on(work(flags)) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            log::error(&kube_api::klog::structured(
-                "command failed",
-                &[("err", &error)],
-            ));
+            klog::error(&go::klog::structured("command failed", &[("err", &error)]));
             ExitCode::FAILURE
         }
     }
+}
+
+/// Parses the command line. If the component is not to run, prints the help, the version or the
+/// error as `component-base/cli` does, and returns the exit status.
+fn parse(name: &str, args: &[OsString], table: flags::Table) -> Result<flags::Flags, ExitCode> {
+    let words: Vec<String> = args
+        .iter()
+        .skip(1)
+        .map(|word| word.to_string_lossy().into_owned())
+        .collect();
+    let flags = table.parse(&words).map_err(|error| {
+        // Only the API server sets cobra's `SilenceUsage`.
+        if name != "kube-apiserver" {
+            eprintln!("{}", table.usage(name));
+        }
+        eprintln!("Error: {error}");
+        ExitCode::FAILURE
+    })?;
+    let text = if flags.switch("help", false) {
+        table.usage(name)
+    } else if flags.args().iter().any(|arg| !arg.is_empty()) {
+        let args: Vec<String> = flags.args().iter().map(go::quote).collect();
+        eprintln!(
+            "Error: \"{name}\" does not take any arguments, got [{}]",
+            args.join(" ")
+        );
+        return Err(ExitCode::FAILURE);
+    } else if flags.switch("version", false) {
+        format!("Kubernetes {}\n", kube_api::openapi::VERSION)
+    } else {
+        return Ok(flags);
+    };
+    // The reader may be gone already (`| head`).
+    let _ = std::io::stdout().write_all(text.as_bytes());
+    Err(ExitCode::SUCCESS)
 }
 
 /// Returns when the process is asked to end.
@@ -92,6 +104,6 @@ pub async fn terminated() {
 
 /// Ends a process that has lost its leader lease, as the real components do.
 pub fn leadership_lost() -> ! {
-    log::error("leaderelection lost");
+    klog::error("leaderelection lost");
     std::process::exit(1)
 }

@@ -9,7 +9,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::sync::{Arc, LazyLock};
 
-use component::flags::{Flags, Kind, Table};
+use kube_api::flags::{Flags, Kind, Table};
 use kube_api::object::{self, text, typed};
 use kube_api::resources::{self, Resource};
 use kube_client::{Client, Recorder, Store};
@@ -46,7 +46,7 @@ const FLAGS: Table = Table {
             Kind::Accepted("no endpoint requires authentication"),
         ),
         ("bind-address", Kind::Value),
-        ("secure-port", Kind::Value),
+        ("secure-port", Kind::Int),
         (
             "client-ca-file",
             Kind::Accepted("no endpoint requires authentication"),
@@ -61,7 +61,7 @@ const FLAGS: Table = Table {
             Kind::Accepted("it only matters to cloud providers"),
         ),
         ("cluster-signing-cert-file", Kind::Value),
-        ("cluster-signing-duration", Kind::Value),
+        ("cluster-signing-duration", Kind::Duration),
         ("cluster-signing-key-file", Kind::Value),
         ("controllers", Kind::Value),
         (
@@ -71,13 +71,13 @@ const FLAGS: Table = Table {
         ("kubeconfig", Kind::Value),
         ("leader-elect", Kind::Switch),
         ("master", Kind::Refused("use --kubeconfig")),
-        ("node-cidr-mask-size", Kind::Value),
-        ("node-monitor-grace-period", Kind::Value),
+        ("node-cidr-mask-size", Kind::Int),
+        ("node-monitor-grace-period", Kind::Duration),
         (
             "node-monitor-period",
             Kind::Accepted("nodes are checked when their grace period expires"),
         ),
-        ("profiling", Kind::Accepted("there is no profiler")),
+        ("profiling", Kind::AcceptedSwitch("there is no profiler")),
         (
             "requestheader-client-ca-file",
             Kind::Accepted("no endpoint requires authentication"),
@@ -93,9 +93,8 @@ const FLAGS: Table = Table {
         ),
         (
             "use-service-account-credentials",
-            Kind::Accepted("the controllers run as system:kube-controller-manager"),
+            Kind::AcceptedSwitch("the controllers run as system:kube-controller-manager"),
         ),
-        ("v", Kind::Value),
     ],
     beyond: include_str!("flags.txt"),
 };
@@ -166,17 +165,13 @@ impl Settings {
         let root_ca = match flags.get("root-ca-file") {
             Some(path) => Some(
                 std::fs::read_to_string(path)
-                    .map_err(|e| format!("--root-ca-file: open {path}: {e}"))?,
+                    .map_err(|e| format!("--root-ca-file: open {path}: {}", go::errno(&e)))?,
             ),
             None => None,
         };
-        let node_grace_ms = flags
-            .duration("node-monitor-grace-period", 50_000)
-            .map_err(|e| e.to_string())?;
+        let node_grace_ms = flags.duration_ms("node-monitor-grace-period", 50_000);
         let pod_range = if flags.switch("allocate-node-cidrs", false) {
-            let bits = flags
-                .number("node-cidr-mask-size", 24)
-                .map_err(|e| e.to_string())?;
+            let bits = flags.number("node-cidr-mask-size", 24);
             let text = flags
                 .get("cluster-cidr")
                 .ok_or("--allocate-node-cidrs requires --cluster-cidr")?;
@@ -280,9 +275,7 @@ fn start(shared: &Arc<Shared>, settings: Settings) {
 /// be read end the program, as there.
 fn signing(flags: &Flags) -> Result<Option<signer::Authority>, String> {
     const YEAR_IN_MS: u64 = 365 * 24 * 3600 * 1000;
-    let most = flags
-        .duration("cluster-signing-duration", YEAR_IN_MS)
-        .map_err(|e| e.to_string())?;
+    let most = flags.duration_ms("cluster-signing-duration", YEAR_IN_MS);
     let file = |name: &str| flags.get(name).filter(|path| !path.is_empty());
     let files = file("cluster-signing-cert-file").zip(file("cluster-signing-key-file"));
     for (what, path) in files

@@ -116,7 +116,8 @@ fn sign(
     usages: &[&str],
 ) -> std::result::Result<String, String> {
     let read = |path: &str| {
-        std::fs::read_to_string(path).map_err(|e| format!("error reading {path}: {e}"))
+        std::fs::read_to_string(path)
+            .map_err(|e| format!("error reading {path}: {}", go::errno(&e)))
     };
     let (cert, key) = (read(&authority.cert)?, read(&authority.key)?);
     signing::issue(

@@ -8,8 +8,7 @@ use crate::cx::Cx;
 use crate::error::{Error, Outcome};
 use crate::files::write_whole;
 use crate::mapping;
-use crate::print::klog;
-use kube_api::gofmt::quote;
+use go::quote;
 use kube_api::resources::{Registry, discovery};
 use serde_json::{Value, json};
 use std::path::PathBuf;
@@ -43,7 +42,7 @@ pub async fn ask(cx: &Cx, tries: usize) -> Outcome {
     for _ in 0..tries {
         match mapping::discover(cx).await {
             Ok(all) => {
-                let groups = kube_api::gofmt::json_compact(&groups(all));
+                let groups = go::json::compact(&groups(all));
                 // Without the cache the next command asks again: nothing is lost.
                 let _ = write_whole(&file, groups.as_bytes());
                 return Ok(());
@@ -52,7 +51,7 @@ pub async fn ask(cx: &Cx, tries: usize) -> Outcome {
             Err(e) if matches!(e.reason(), "Forbidden" | "NotFound") => return Ok(()),
             Err(e) => {
                 let why = format!("couldn't get current server API group list: {e}");
-                let place = klog('E', "memcache.go:265");
+                let place = go::klog::header('E', "memcache.go:265");
                 eprintln!("{place} \"Unhandled Error\" err={}", quote(&why));
                 last = Err(e);
             }

@@ -2,7 +2,7 @@
 //!
 //! Reference: `kubectl/pkg/cmd/util/helpers.go` (`checkErr`) of Kubernetes 1.32.
 
-use kube_api::gofmt::quote;
+use go::quote;
 use kube_api::object::{list, text};
 use serde_json::Value;
 use thiserror::Error;
@@ -50,8 +50,14 @@ pub fn fail<T>(message: impl Into<String>) -> Outcome<T> {
     Err(Error::Message(message.into()))
 }
 
-impl From<kube_api::yaml::YamlError> for Error {
-    fn from(e: kube_api::yaml::YamlError) -> Self {
+impl From<go::strconv::ParseError> for Error {
+    fn from(e: go::strconv::ParseError) -> Self {
+        Self::Message(e.to_string())
+    }
+}
+
+impl From<go::yaml::YamlError> for Error {
+    fn from(e: go::yaml::YamlError) -> Self {
         Self::Message(e.to_string())
     }
 }

@@ -6,10 +6,11 @@
 #![forbid(unsafe_code)]
 
 pub mod client;
-mod commands;
+mod command;
 mod complete;
 mod cx;
 mod discovery;
+mod dispatch;
 mod error;
 mod files;
 mod flags;
@@ -22,9 +23,7 @@ mod verbs;
 mod websocket;
 mod wrap;
 
-use cx::Cx;
 use error::{Error, Outcome};
-use flags::Flags;
 use std::ffi::OsString;
 use std::process::ExitCode;
 
@@ -70,20 +69,5 @@ async fn execute(words: Vec<String>) -> Outcome {
     {
         return complete::run(words, described).await;
     }
-    let (command, rest) = match commands::find(&words)? {
-        commands::Found::Command(command, rest) => (command, rest),
-        commands::Found::Help(text) => return cx::put(&text),
-        commands::Found::HelpAndFail(text) => {
-            cx::put(&text)?;
-            return Err(Error::Exit(1));
-        }
-    };
-    let flags = Flags::parse_for(command.path, command.flags, &rest)?;
-    for notice in flags.notices() {
-        eprintln!("{notice}");
-    }
-    if flags.bool("help") {
-        return cx::put(&commands::help::of(command));
-    }
-    verbs::dispatch(&Cx::new(command.path, flags)).await
+    dispatch::run(words).await
 }

@@ -73,7 +73,7 @@ pub async fn by_name(cx: &Cx, word: &str) -> Outcome<Res> {
         Some(found) => Ok(found.clone()),
         None => fail(format!(
             "the server doesn't have a resource type {}",
-            kube_api::gofmt::quote(word)
+            go::quote(word)
         )),
     }
 }
@@ -107,7 +107,7 @@ pub async fn by_kind(cx: &Cx, object: &Value, source: &str) -> Outcome<Res> {
         return Ok(known.clone());
     }
     let found = discover(cx).await?.by_kind(version, kind).cloned();
-    let quote = kube_api::gofmt::quote;
+    let quote = go::quote;
     found.ok_or_else(|| {
         Error::Message(format!(
             "resource mapping not found for name: {} namespace: {} from {}: no matches for kind {} in version {}\nensure CRDs are installed first",

@@ -8,7 +8,7 @@ use crate::discovery;
 use crate::error::{Error, Outcome, fail};
 use crate::files;
 use crate::mapping::{self, Res};
-use kube_api::gofmt::quote;
+use go::quote;
 use kube_api::object::text;
 use kube_api::request::Target;
 use serde_json::Value;
@@ -84,7 +84,7 @@ pub async fn from_files(cx: &Cx) -> Outcome<Vec<Item>> {
                 });
             }
         }
-        let documents = kube_api::yaml::parse_documents(&manifest.text).map_err(|e| {
+        let documents = go::yaml::parse_documents(&manifest.text).map_err(|e| {
             Error::Message(format!(
                 "error parsing {}: error converting YAML to JSON: {e}",
                 manifest.name

@@ -9,8 +9,8 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
-use component::flags::{Flags, Kind, Table};
 use component::now;
+use kube_api::flags::{Flags, Kind, Table};
 use kube_api::object::{self, at, text};
 use kube_api::resources;
 use kube_client::{Client, Queue, Recorder, Result, Store, work};
@@ -45,9 +45,8 @@ const FLAGS: Table = Table {
         ("kubeconfig", Kind::Value),
         ("leader-elect", Kind::Switch),
         ("master", Kind::Refused("use --kubeconfig")),
-        ("profiling", Kind::Accepted("there is no profiler")),
-        ("secure-port", Kind::Value),
-        ("v", Kind::Value),
+        ("profiling", Kind::AcceptedSwitch("there is no profiler")),
+        ("secure-port", Kind::Int),
     ],
     beyond: include_str!("flags.txt"),
 };

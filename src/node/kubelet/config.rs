@@ -1,13 +1,12 @@
 //! The kubelet's flags and its configuration file.
 
 use std::{
-    collections::BTreeMap,
     net::Ipv4Addr,
     path::{Path, PathBuf},
     time::Duration,
 };
 
-use kube_api::known_flags;
+use kube_api::flags::{Flags, Kind, Table};
 use kube_api::object;
 use serde_json::Value;
 
@@ -32,19 +31,21 @@ pub struct Config {
     pub taints: Vec<Value>,
 }
 
-const KNOWN: [&str; 9] = [
-    "client-ca-file",
-    "config",
-    "container-runtime-endpoint",
-    "healthz-port",
-    "hostname-override",
-    "kubeconfig",
-    "node-ip",
-    "pod-manifest-path",
-    "port",
-];
-/// The real kubelet's other flags, in the format of [`known_flags`].
-const BEYOND: &str = include_str!("flags.txt");
+const FLAGS: Table = Table {
+    own: &[
+        ("client-ca-file", Kind::Value),
+        ("config", Kind::Value),
+        ("container-runtime-endpoint", Kind::Value),
+        ("file-check-frequency", Kind::Duration),
+        ("healthz-port", Kind::Int),
+        ("hostname-override", Kind::Value),
+        ("kubeconfig", Kind::Value),
+        ("node-ip", Kind::Value),
+        ("pod-manifest-path", Kind::Value),
+        ("port", Kind::Int),
+    ],
+    beyond: include_str!("flags.txt"),
+};
 
 /// What `kubelet --help` prints.
 pub const HELP: &str = "\
@@ -68,59 +69,71 @@ Flags:
       --version                            Print version information and quit
 ";
 
-/// `--name=value` and `--name value`.
-fn flags(args: &[String]) -> Result<BTreeMap<String, String>, String> {
-    let mut flags = BTreeMap::new();
-    let mut args = args.iter();
-    while let Some(arg) = args.next() {
-        let Some(flag) = arg.strip_prefix("--").or_else(|| arg.strip_prefix('-')) else {
-            return Err(format!("unknown command {arg:?}"));
-        };
-        let (name, value) = match flag.split_once('=') {
-            Some((name, value)) => (name, Some(value.to_owned())),
-            None => (flag, None),
-        };
-        let beyond = known_flags::find(BEYOND, name);
-        if !KNOWN.contains(&name) && beyond.is_none() {
-            return Err(format!("unknown flag: --{name}"));
-        }
-        let value = match value {
-            Some(value) => value,
-            None if beyond.is_some_and(|flag| !flag.takes_value) => "true".to_owned(),
-            None => args
-                .next()
-                .cloned()
-                .ok_or(format!("flag needs an argument: --{name}"))?,
-        };
-        if beyond.is_some_and(|flag| !flag.accepts(&value)) {
-            return Err(format!(
-                "flag --{name} is not supported: {}",
-                known_flags::REFUSED
-            ));
-        }
-        flags.insert(name.to_owned(), value);
+/// Parses the command line, given without the program's name.
+///
+/// # Errors
+/// The real kubelet's message for an invalid flag or an argument.
+pub fn flags(args: &[String]) -> Result<Flags, String> {
+    let flags = FLAGS
+        .parse(args)
+        .map_err(|error| format!("failed to parse kubelet flag: {error}"))?;
+    match flags.args().first() {
+        Some(word) => Err(format!("unknown command {word}")),
+        None => Ok(flags),
     }
-    Ok(flags)
 }
 
-/// A duration as Go writes it in such files: `20s`, `1m30s`; zero and absent are the default.
-fn duration(value: &Value, default: Duration) -> Duration {
-    let mut total = Duration::ZERO;
-    let mut number = String::new();
-    for letter in value.as_str().unwrap_or_default().chars() {
-        let unit = match letter {
-            's' => 1,
-            'm' => 60,
-            'h' => 3600,
-            _ => {
-                number.push(letter);
+/// `fileCheckFrequency`, or the flag that overrides it. Unless it is positive, the default applies.
+fn file_check(flags: &Flags, config: &Value) -> Duration {
+    let text = flags
+        .get("file-check-frequency")
+        .unwrap_or(object::text(config, "fileCheckFrequency"));
+    match go::parse_duration(text) {
+        Ok(nanos @ 1..) => Duration::from_nanos(nanos.unsigned_abs()),
+        _ => Duration::from_secs(20),
+    }
+}
+
+/// The fields of the file that hold durations.
+const DURATIONS: &[&str] = &[
+    "authentication.webhook.cacheTTL",
+    "authorization.webhook.cacheAuthorizedTTL",
+    "authorization.webhook.cacheUnauthorizedTTL",
+    "cpuCFSQuotaPeriod",
+    "cpuManagerReconcilePeriod",
+    "evictionPressureTransitionPeriod",
+    "fileCheckFrequency",
+    "httpCheckFrequency",
+    "imageMaximumGCAge",
+    "imageMinimumGCAge",
+    "nodeStatusReportFrequency",
+    "nodeStatusUpdateFrequency",
+    "runtimeRequestTimeout",
+    "shutdownGracePeriod",
+    "shutdownGracePeriodCriticalPods",
+    "streamingConnectionIdleTimeout",
+    "syncFrequency",
+    "volumeStatsAggPeriod",
+];
+
+fn check_durations(config: &Value) -> Result<(), String> {
+    for field in DURATIONS {
+        let found = match object::at(config, field) {
+            Value::Null => continue,
+            Value::String(text) => {
+                go::parse_duration(text)?;
                 continue;
             }
+            Value::Bool(_) => "bool",
+            Value::Number(_) => "number",
+            Value::Array(_) => "array",
+            Value::Object(_) => "object",
         };
-        total += Duration::from_secs(number.parse::<u64>().unwrap_or(0) * unit);
-        number.clear();
+        return Err(format!(
+            "json: cannot unmarshal {found} into Go struct field KubeletConfiguration.{field} of type string"
+        ));
     }
-    if total.is_zero() { default } else { total }
+    Ok(())
 }
 
 /// Parses the configuration file.
@@ -134,8 +147,8 @@ fn decode(text: &str, path: &Path) -> Result<Value, String> {
             path.display().to_string()
         ));
     }
-    let failed = |why: String| format!("failed lenient decoding: {why}");
-    let mut documents = kube_api::yaml::parse_documents(text).map_err(|e| failed(e.to_string()))?;
+    let failed = |why: String| format!("failed to decode: {why}");
+    let mut documents = go::yaml::parse_documents(text).map_err(|e| failed(e.to_string()))?;
     let config = documents.pop().unwrap_or(Value::Null);
     let (version, kind) = (
         object::text(&config, "apiVersion"),
@@ -146,7 +159,9 @@ fn decode(text: &str, path: &Path) -> Result<Value, String> {
         ("", _) => Err(failed(format!(
             "Object 'apiVersion' is missing in '{config}'"
         ))),
-        ("kubelet.config.k8s.io/v1beta1", "KubeletConfiguration") => Ok(config),
+        ("kubelet.config.k8s.io/v1beta1", "KubeletConfiguration") => {
+            check_durations(&config).map(|()| config).map_err(failed)
+        }
         _ => Err(failed(format!(
             "no kind {kind:?} is registered for version {version:?} in scheme \
              \"k8s.io/kubernetes/pkg/kubelet/apis/config/scheme/scheme.go:33\""
@@ -159,8 +174,7 @@ impl Config {
     ///
     /// # Errors
     /// The real kubelet's message for an invalid flag or file.
-    pub fn read(args: &[String], hostname: &str) -> Result<Self, String> {
-        let flags = flags(args)?;
+    pub fn read(flags: &Flags, hostname: &str) -> Result<Self, String> {
         let file = flags.get("config").map(Path::new);
         let text = match file {
             None => String::new(),
@@ -185,25 +199,20 @@ impl Config {
             })?,
         };
         // The older flag overrides the file.
-        let endpoint = flags.get("container-runtime-endpoint").map_or(
-            object::text(&config, "containerRuntimeEndpoint"),
-            String::as_str,
-        );
+        let endpoint = flags
+            .given("container-runtime-endpoint")
+            .unwrap_or(object::text(&config, "containerRuntimeEndpoint"));
         crate::paths::check_socket(endpoint)
             .map_err(|why| format!("failed to run Kubelet: {why}"))?;
         // Flags override the file.
-        let number = |key: &str, flag: &str, default: u16| match flags.get(flag) {
-            Some(text) => text.parse().map_err(|_| {
-                format!(
-                    "invalid argument {text:?} for \"--{flag}\" flag: strconv.ParseInt: parsing \
-                     {text:?}: invalid syntax"
-                )
-            }),
-            None => Ok(object::int(&config, key)
-                .and_then(|port| u16::try_from(port).ok())
-                .unwrap_or(default)),
+        let number = |key: &str, flag: &str, default| {
+            let port = flags.number(flag, object::int(&config, key).unwrap_or(default));
+            u16::try_from(port).map_err(|_| {
+                let rule = "must be between 1 and 65535, inclusive";
+                format!("invalid configuration: {key} (--{flag}) {port} {rule}")
+            })
         };
-        let path = |key: &str, flag: &str| match flags.get(flag) {
+        let path = |key: &str, flag: &str| match flags.given(flag) {
             Some(path) => path.into(),
             None => object::text(&config, key).into(),
         };
@@ -211,7 +220,7 @@ impl Config {
         Ok(Self {
             node: flags
                 .get("hostname-override")
-                .cloned()
+                .map(str::to_owned)
                 .unwrap_or_else(|| hostname.to_lowercase()),
             address: address.unwrap_or(Ipv4Addr::LOCALHOST),
             kubeconfig: flags
@@ -220,10 +229,7 @@ impl Config {
                 .unwrap_or_default(),
             bootstrap_kubeconfig: flags.get("bootstrap-kubeconfig").map(PathBuf::from),
             manifests: path("staticPodPath", "pod-manifest-path"),
-            file_check: duration(
-                object::at(&config, "fileCheckFrequency"),
-                Duration::from_secs(20),
-            ),
+            file_check: file_check(flags, &config),
             client_ca: path("authentication.x509.clientCAFile", "client-ca-file"),
             port: number("port", "port", 10250)?,
             healthz_port: number("healthzPort", "healthz-port", 10248)?,
@@ -236,27 +242,37 @@ impl Config {
 mod tests {
     use super::*;
 
-    #[test]
-    fn durations_are_read_as_go_writes_them() {
-        let default = Duration::from_secs(20);
-        for (text, seconds) in [
-            ("0s", 20),
-            ("", 20),
-            ("5s", 5),
-            ("1m30s", 90),
-            ("1h0m0s", 3600),
-        ] {
-            assert_eq!(
-                duration(&Value::from(text), default).as_secs(),
-                seconds,
-                "{text}"
-            );
-        }
+    fn frequency(value: &str, args: &[String]) -> Result<Duration, String> {
+        let head = "apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration";
+        let config = decode(
+            &format!("{head}\nfileCheckFrequency: {value}"),
+            Path::new(""),
+        )?;
+        Ok(file_check(&flags(args)?, &config))
     }
 
     #[test]
-    fn unknown_flags_are_refused() {
-        let error = Config::read(&["--no-such-flag=1".into()], "node01").unwrap_err();
-        assert_eq!(error, "unknown flag: --no-such-flag");
+    fn durations_are_parsed_like_go() {
+        for (text, ms) in [
+            ("0s", 20_000),
+            ("500ms", 500),
+            ("1.5s", 1500),
+            ("1m30s", 90_000),
+        ] {
+            assert_eq!(frequency(text, &[]), Ok(Duration::from_millis(ms)));
+        }
+        assert_eq!(
+            frequency("1h", &["--file-check-frequency=2s".into()]),
+            Ok(Duration::from_secs(2))
+        );
+        assert_eq!(
+            frequency("5y", &[]).unwrap_err(),
+            r#"failed to decode: time: unknown unit "y" in duration "5y""#
+        );
+        assert!(
+            frequency("5", &[])
+                .unwrap_err()
+                .contains("cannot unmarshal number")
+        );
     }
 }

@@ -18,7 +18,7 @@ pub async fn run(questions: mpsc::UnboundedSender<Question>) {
         match listen(Path::new(SOCKET)) {
             Ok(listener) => break listener,
             Err(error) => {
-                crate::log::error(
+                go::klog::error_s(
                     "Failed to listen for crictl",
                     &[("err", &error.to_string())],
                 );

@@ -236,7 +236,7 @@ fn print(text: &str) -> Result<ExitCode, Fatal> {
 fn check_endpoint(global: &Args) -> Result<(), Fatal> {
     let config = global.value("config").unwrap_or("/etc/crictl.yaml");
     let from_file = std::fs::read_to_string(config).ok().and_then(|text| {
-        let mut documents = kube_api::yaml::parse_documents(&text).ok()?;
+        let mut documents = go::yaml::parse_documents(&text).ok()?;
         let endpoint = documents.pop()?["runtime-endpoint"].as_str()?.to_owned();
         Some(endpoint)
     });

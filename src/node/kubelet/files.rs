@@ -35,7 +35,7 @@ pub async fn watch(
         }
     });
     let mut watcher = watcher.map_err(|error| {
-        crate::log::error(
+        go::klog::error_s(
             "Unable to create inotify; only polling",
             &[("err", &error.to_string())],
         );
@@ -92,7 +92,7 @@ fn read(dir: &Path, node: &str) -> Vec<Value> {
                 std::io::ErrorKind::NotFound => "path does not exist, ignoring".to_owned(),
                 _ => error.to_string(),
             };
-            crate::log::error(
+            go::klog::error_s(
                 "Unable to read config path",
                 &[("err", &error), ("path", &path)],
             );
@@ -130,7 +130,7 @@ fn complain(file: &Path, reason: &str) {
         true => reason.to_owned(),
         false => format!("{path}: couldn't parse as pod({reason}), please check config file"),
     };
-    crate::log::error(
+    go::klog::error_s(
         "Could not process manifest file",
         &[("err", &error), ("path", &path)],
     );

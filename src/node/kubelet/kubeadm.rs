@@ -53,7 +53,7 @@ fn answer(words: &[String]) -> Result<String, String> {
     let plain: Vec<&str> = line.plain.iter().map(String::as_str).collect();
     let known = || line.trouble.clone().map_or(Ok(()), Err);
     match plain[..] {
-        [] => Ok(help::of(&[])),
+        [] => known().map(|()| help::of(&[])),
         _ if line.wants_help => Ok(help::of(&plain)),
         ["version", ref rest @ ..] => {
             known().and_then(|()| nothing(rest, "version"))?;
@@ -81,7 +81,11 @@ fn answer(words: &[String]) -> Result<String, String> {
             let shown: Vec<&str> = plain.iter().copied().take(2).collect();
             Err(refusal(&shown.join(" ")))
         }
-        [other, ..] => Err(format!("unknown command {other:?} for \"kubeadm\"")),
+        [other, ..] => Err(go::cobra::unknown_command(
+            other.as_bytes(),
+            "kubeadm",
+            &COMMANDS,
+        )),
     }
 }
 
@@ -104,8 +108,8 @@ fn refusal(what: &str) -> String {
 
 fn structured(output: &str, value: &Value) -> Result<String, String> {
     match output {
-        "json" => Ok(kube_api::gofmt::json_pretty(value) + "\n"),
-        "yaml" => Ok(kube_api::yaml::to_string(value)),
+        "json" => Ok(go::json::pretty(value) + "\n"),
+        "yaml" => Ok(go::yaml::to_string(value)),
         _ => Err(format!("invalid output format: {output}")),
     }
 }

@@ -281,7 +281,7 @@ impl Ledger {
             book["pods"][uid] = json!(record);
         }
         if let Err(error) = write(&self.path, &book) {
-            crate::log::error(
+            go::klog::error_s(
                 "Failed to save container state",
                 &[("err", &error.to_string())],
             );

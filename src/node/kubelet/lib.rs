@@ -14,7 +14,6 @@ mod image;
 mod kubeadm;
 mod kubelet;
 mod ledger;
-mod log;
 mod manifest;
 mod node;
 mod paths;
@@ -57,19 +56,21 @@ pub fn run_kubelet(args: Vec<OsString>) -> ExitCode {
         .skip(1)
         .map(|arg| arg.to_string_lossy().into_owned())
         .collect();
-    if args.iter().any(|arg| arg == "-h" || arg == "--help") {
+    let flags = config::flags(&args);
+    let is_set = |name| flags.as_ref().is_ok_and(|flags| flags.switch(name, false));
+    if is_set("help") {
         print!("{}", config::HELP);
         return ExitCode::SUCCESS;
     }
-    if args.iter().any(|arg| arg == "--version") {
+    if is_set("version") {
         println!("Kubernetes {}", node::KUBELET_VERSION);
         return ExitCode::SUCCESS;
     }
     let hostname = nix::unistd::gethostname().unwrap_or_default();
-    let config = match Config::read(&args, &hostname.to_string_lossy()) {
+    let config = match flags.and_then(|flags| Config::read(&flags, &hostname.to_string_lossy())) {
         Ok(config) => config,
         Err(reason) => {
-            crate::log::error("command failed", &[("err", &reason)]);
+            go::klog::error_s("command failed", &[("err", &reason)]);
             return ExitCode::FAILURE;
         }
     };
@@ -81,7 +82,7 @@ pub fn run_kubelet(args: Vec<OsString>) -> ExitCode {
     let runtime = match runtime {
         Ok(runtime) => runtime,
         Err(error) => {
-            crate::log::error("command failed", &[("err", &error.to_string())]);
+            go::klog::error_s("command failed", &[("err", &error.to_string())]);
             return ExitCode::FAILURE;
         }
     };
@@ -95,7 +96,7 @@ async fn run(config: Config) -> ExitCode {
     let access = match access(&config) {
         Ok(access) => access,
         Err(reason) => {
-            crate::log::error("command failed", &[("err", &reason)]);
+            go::klog::error_s("command failed", &[("err", &reason)]);
             return ExitCode::FAILURE;
         }
     };
@@ -125,7 +126,7 @@ async fn run(config: Config) -> ExitCode {
     tokio::spawn(node::run(client.clone(), config.clone(), known));
     tokio::spawn(cri::run(questions.clone()));
     tokio::spawn(server::run(config.clone(), questions));
-    crate::log::info("Started kubelet", &[]);
+    go::klog::info_s("Started kubelet", &[]);
     let kubelet = Kubelet::new(config, client, shared, statuses, known_rx, ledger);
     let sources = Sources {
         files: files_rx,

@@ -15,7 +15,7 @@ pub const CONFIG_MIRROR: &str = "kubernetes.io/config.mirror";
 /// # Errors
 /// A log message that says why the file isn't a valid static Pod.
 pub fn parse(file: &str, text: &str, node: &str, now: &str) -> Result<Value, String> {
-    let mut documents = kube_api::yaml::parse_documents(text).map_err(|error| error.to_string())?;
+    let mut documents = go::yaml::parse_documents(text).map_err(|error| error.to_string())?;
     documents.retain(|document| !document.is_null());
     if documents.len() != 1 {
         return Err(format!(

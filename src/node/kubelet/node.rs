@@ -44,9 +44,9 @@ pub async fn run(client: Client, config: Config, known: watch::Sender<Known>) {
                 let error = error.to_string();
                 if registered {
                     let text = format!("error getting node {node:?}: {error}");
-                    crate::log::error("Error updating node status, will retry", &[("err", &text)]);
+                    go::klog::error_s("Error updating node status, will retry", &[("err", &text)]);
                 } else {
-                    crate::log::error(
+                    go::klog::error_s(
                         "Unable to register node with API server",
                         &[("err", &error), ("node", node)],
                     );
@@ -74,11 +74,11 @@ async fn heartbeat(
     let node = match client.get_path(&path).await {
         Ok(node) => node,
         Err(error) if error.is_not_found() && !registered => {
-            crate::log::info("Attempting to register node", &[("node", &config.node)]);
+            go::klog::info_s("Attempting to register node", &[("node", &config.node)]);
             let node = client
                 .post_path("/api/v1/nodes", &registration(config))
                 .await?;
-            crate::log::info("Successfully registered node", &[("node", &config.node)]);
+            go::klog::info_s("Successfully registered node", &[("node", &config.node)]);
             node
         }
         Err(error) => return Err(error),

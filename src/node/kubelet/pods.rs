@@ -23,7 +23,7 @@ pub async fn watch(client: Client, node: String, changes: mpsc::UnboundedSender<
             Err(error) => {
                 let error = format!("failed to list *v1.Pod: {error}");
                 if told != error {
-                    crate::log::error("Unhandled Error", &[("err", &error)]);
+                    go::klog::error_s("Unhandled Error", &[("err", &error)]);
                     told = error;
                 }
                 pause = (pause * 5 / 4).min(Duration::from_secs(1));

@@ -35,7 +35,7 @@ fn a_kubelet_that_is_set_up_wrongly_says_why() {
         ),
         (
             "kind",
-            "failed to load kubelet config file, path: /var/lib/kubelet/config.yaml, error: failed to load Kubelet config file /var/lib/kubelet/config.yaml, error failed lenient decoding: no kind \\\"KubeletConfig\\\" is registered",
+            "failed to load kubelet config file, path: /var/lib/kubelet/config.yaml, error: failed to load Kubelet config file /var/lib/kubelet/config.yaml, error failed to decode: no kind \\\"KubeletConfig\\\" is registered",
         ),
         ("no-kind", "Object 'Kind' is missing in '{"),
         (

@@ -12,8 +12,8 @@ use tokio::time::timeout;
 
 use super::block_on;
 use crate::exit::Exit;
-use crate::flags::Parsed;
-use crate::go::quote::quote;
+use crate::flags::FlagSet;
+use go::quote;
 
 /// The service whose records name the endpoints for clients (`client/pkg/srv`).
 const SERVICE: &str = "etcd-client";
@@ -28,7 +28,7 @@ const ATTEMPTS: u32 = 2;
 const UDP_BYTES: usize = 1232;
 
 /// The endpoints that the flags find; none without `--discovery-srv`.
-pub fn endpoints(flags: &Parsed) -> Result<Vec<String>, Exit> {
+pub fn endpoints(flags: &FlagSet) -> Result<Vec<String>, Exit> {
     find_endpoints(
         flags.text("discovery-srv"),
         flags.text("discovery-srv-name"),

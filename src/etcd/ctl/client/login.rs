@@ -13,7 +13,7 @@ use super::balancer::Balancer;
 use super::call::{self, CallOptions};
 use super::error::RpcError;
 use crate::exit::Exit;
-use crate::flags::Parsed;
+use crate::flags::FlagSet;
 use crate::password;
 
 /// `TokenFieldNameGRPC` of `api/v3rpc/rpctypes`.
@@ -63,7 +63,7 @@ impl Login {
 
 /// The user of `--user` and `--password`; asks for the password on the terminal when
 /// the command line has none.
-pub fn from_flags(flags: &Parsed) -> Result<Option<Arc<Login>>, Exit> {
+pub fn from_flags(flags: &FlagSet) -> Result<Option<Arc<Login>>, Exit> {
     read(flags.text("user"), flags.text("password"), "Password: ")
 }
 

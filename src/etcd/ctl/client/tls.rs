@@ -3,7 +3,7 @@
 use net::tls::{self, ClientConfig, Roots, Trust};
 
 use crate::exit::Exit;
-use crate::flags::Parsed;
+use crate::flags::FlagSet;
 
 /// TLS as the flags describe it.
 #[derive(Clone)]
@@ -33,7 +33,7 @@ pub struct Wanted {
 
 impl Wanted {
     /// `--cacert`, `--cert`, `--key`, `--discovery-srv` and the `--insecure-…`.
-    pub fn from_flags(flags: &Parsed) -> Self {
+    pub fn from_flags(flags: &FlagSet) -> Self {
         let text = |name: &str| flags.text(name).to_owned();
         let domain = text("discovery-srv");
         Self {

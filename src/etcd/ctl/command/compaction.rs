@@ -6,8 +6,8 @@ use super::{Session, block_on, failed};
 use crate::client::Retry;
 use crate::exit::{Exit, Outcome};
 use crate::flags::Invocation;
-use crate::go::number;
 use crate::print;
+use go::strconv;
 
 /// The command.
 pub fn run(invocation: &mut Invocation) -> Outcome {
@@ -15,7 +15,7 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
         return Err(Exit::bad_args("compaction command needs 1 argument"));
     };
     let revision =
-        number::parse_i64(revision, 10).map_err(|error| Exit::error(error.to_string()))?;
+        strconv::parse_i64(revision, 10).map_err(|error| Exit::error(error.to_string()))?;
     let request = pb::CompactionRequest {
         revision,
         physical: invocation.flag("physical"),

@@ -5,7 +5,7 @@ use wire::etcdserverpb as pb;
 use super::{Session, block_on, exclusive, failed, from_key_range, prefix_range};
 use crate::client::Retry;
 use crate::exit::{Exit, Outcome};
-use crate::flags::{Invocation, Parsed};
+use crate::flags::{FlagSet, Invocation};
 
 /// The command.
 pub fn run(invocation: &mut Invocation) -> Outcome {
@@ -21,7 +21,7 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
 }
 
 /// The request that arguments and flags describe; `txn` uses it, too.
-pub fn request(parsed: &Parsed) -> Result<pb::DeleteRangeRequest, Exit> {
+pub fn request(parsed: &FlagSet) -> Result<pb::DeleteRangeRequest, Exit> {
     let args = &parsed.args;
     if args.is_empty() || args.len() > 2 {
         return Err(Exit::bad_args(

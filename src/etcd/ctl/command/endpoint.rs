@@ -11,7 +11,6 @@ use super::{block_on, configure, printer};
 use crate::client::{self, Client, Config, Retry, login};
 use crate::exit::{Exit, Outcome};
 use crate::flags::Invocation;
-use crate::go::duration;
 use crate::print::{EndpointHash, EndpointHealth, EndpointStatus, Printer, Show};
 
 /// `endpoint health`.
@@ -64,7 +63,7 @@ async fn check(config: Config, deadline: tokio::time::Instant) -> EndpointHealth
     };
     let answer: Result<pb::RangeResponse, _> =
         client::unary(client.any(), "/etcdserverpb.KV/Range", request, &options).await;
-    let took = duration::format(started.elapsed().as_nanos() as i64);
+    let took = go::duration(started.elapsed());
     let mut line = EndpointHealth {
         endpoint,
         health: false,

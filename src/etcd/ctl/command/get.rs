@@ -6,9 +6,9 @@ use wire::etcdserverpb::range_request::{SortOrder, SortTarget};
 use super::{Session, block_on, exclusive, failed, from_key_range, prefix_range};
 use crate::client::Retry;
 use crate::exit::{Exit, Outcome, code};
-use crate::flags::{Invocation, Parsed};
-use crate::go::quote::quote;
+use crate::flags::{FlagSet, Invocation};
 use crate::print::Format;
+use go::quote;
 
 /// The command.
 pub fn run(invocation: &mut Invocation) -> Outcome {
@@ -37,7 +37,7 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
 }
 
 /// The request that arguments and flags describe; `txn` uses it, too.
-pub fn request(parsed: &Parsed) -> Result<pb::RangeRequest, Exit> {
+pub fn request(parsed: &FlagSet) -> Result<pb::RangeRequest, Exit> {
     let args = &parsed.args;
     let Some(key) = args.first() else {
         return Err(Exit::bad_args(
@@ -85,7 +85,7 @@ pub fn request(parsed: &Parsed) -> Result<pb::RangeRequest, Exit> {
     })
 }
 
-fn sorting(parsed: &Parsed) -> Result<(SortOrder, SortTarget), Exit> {
+fn sorting(parsed: &FlagSet) -> Result<(SortOrder, SortTarget), Exit> {
     let order = match parsed.text("order").to_uppercase().as_str() {
         "" => SortOrder::None,
         "ASCEND" => SortOrder::Ascend,

@@ -6,8 +6,8 @@ use super::{Session, block_on, lease_id};
 use crate::client::{Retry, RpcError, keep_alive};
 use crate::exit::{Exit, Outcome, code};
 use crate::flags::Invocation;
-use crate::go::number;
 use crate::print::{self, Format, Sentence, TimeToLive, fields, json};
+use go::strconv;
 
 fn unreachable(error: RpcError) -> Exit {
     Exit::new(code::BAD_CONNECTION, error.to_string())
@@ -18,8 +18,8 @@ pub fn grant(invocation: &mut Invocation) -> Outcome {
     let [ttl] = invocation.args() else {
         return Err(Exit::bad_args("lease grant command needs TTL argument"));
     };
-    let ttl =
-        number::parse_i64(ttl, 10).map_err(|error| Exit::bad_args(format!("bad TTL ({error})")))?;
+    let ttl = strconv::parse_i64(ttl, 10)
+        .map_err(|error| Exit::bad_args(format!("bad TTL ({error})")))?;
     let session = Session::open(invocation)?;
     block_on(async {
         let request = pb::LeaseGrantRequest { ttl, id: 0 };

@@ -8,7 +8,7 @@ use super::{Interrupt, Session, block_on, failed};
 use crate::concurrency::{self, Lease, Mutex};
 use crate::exit::{Exit, Outcome, code};
 use crate::flags::Invocation;
-use crate::go::os;
+use go::os;
 
 /// The command.
 pub fn run(invocation: &mut Invocation) -> Outcome {

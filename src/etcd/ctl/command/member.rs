@@ -7,9 +7,9 @@ use super::{Session, block_on, failed};
 use crate::client::Retry;
 use crate::exit::{Exit, Outcome};
 use crate::flags::Invocation;
-use crate::go::{number, quote::quote};
 use crate::print::{self, Format, Sentence, json};
 use crate::urls;
+use go::{quote, strconv};
 
 /// `member list`.
 pub fn list(invocation: &mut Invocation) -> Outcome {
@@ -180,7 +180,7 @@ fn member_id(invocation: &Invocation) -> Result<u64, Exit> {
     let [id] = invocation.args() else {
         return Err(Exit::bad_args("member ID is not provided"));
     };
-    number::parse_u64(id, 16).map_err(|error| {
+    strconv::parse_u64(id, 16).map_err(|error| {
         Exit::bad_args(format!("bad member ID arg ({error}), expecting ID in Hex"))
     })
 }

@@ -31,9 +31,9 @@ pub use crate::client::block_on;
 use crate::client::{self, CallOptions, Client, Config, Retry, RpcError, login};
 use crate::exit::{Exit, Outcome, code};
 use crate::flags::{self, Invocation};
-use crate::go::number;
 use crate::print::{Format, Printer, Show, Style};
 use crate::tables;
+use go::strconv;
 
 /// `etcdctl help`.
 pub fn help(invocation: &mut Invocation) -> Outcome {
@@ -192,7 +192,7 @@ pub fn failed(error: RpcError) -> Exit {
 
 /// Reads a lease's ID from an argument.
 pub fn lease_id(argument: &[u8]) -> Result<i64, Exit> {
-    number::parse_i64(argument, 16)
+    strconv::parse_i64(argument, 16)
         .map_err(|error| Exit::bad_args(format!("bad lease ID arg ({error}), expecting ID in Hex")))
 }
 

@@ -7,8 +7,8 @@ use super::{block_on, configure, failed};
 use crate::client::{self, Client, Config, Retry};
 use crate::exit::{Exit, Outcome};
 use crate::flags::Invocation;
-use crate::go::number;
 use crate::print::{Sentence, json};
+use go::strconv;
 
 /// The command: finds the leader among the endpoints and asks it.
 pub fn run(invocation: &mut Invocation) -> Outcome {
@@ -16,7 +16,7 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
         return Err(Exit::bad_args("move-leader command needs 1 argument"));
     };
     let target_id =
-        number::parse_u64(target, 16).map_err(|error| Exit::bad_args(error.to_string()))?;
+        strconv::parse_u64(target, 16).map_err(|error| Exit::bad_args(error.to_string()))?;
     let (config, printer) = configure(invocation, &[])?;
     let endpoints = Client::open(config.clone())?.endpoints().to_vec();
     let deadline = Some(client::deadline(invocation));

@@ -7,8 +7,8 @@ use wire::etcdserverpb as pb;
 use super::{Session, block_on, failed};
 use crate::client::Retry;
 use crate::exit::{Exit, Outcome};
-use crate::flags::{Invocation, Parsed};
-use crate::go::number;
+use crate::flags::{FlagSet, Invocation};
+use go::strconv;
 
 /// The command.
 pub fn run(invocation: &mut Invocation) -> Outcome {
@@ -24,7 +24,7 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
 }
 
 /// The request that arguments and flags describe; `txn` uses it, too.
-pub fn request(parsed: &Parsed) -> Result<pb::PutRequest, Exit> {
+pub fn request(parsed: &FlagSet) -> Result<pb::PutRequest, Exit> {
     const NEEDS: &str = "put command needs 1 argument and input from stdin or 2 arguments";
     let key = parsed.args.first().ok_or_else(|| Exit::bad_args(NEEDS))?;
     let ignore_value = parsed.boolean("ignore-value");
@@ -44,7 +44,7 @@ pub fn request(parsed: &Parsed) -> Result<pb::PutRequest, Exit> {
             }
         }
     };
-    let lease = number::parse_i64(parsed.text("lease").as_bytes(), 16)
+    let lease = strconv::parse_i64(parsed.text("lease").as_bytes(), 16)
         .map_err(|error| Exit::bad_args(format!("bad lease ID ({error}), expecting ID in Hex")))?;
     Ok(pb::PutRequest {
         key: key.clone().into(),

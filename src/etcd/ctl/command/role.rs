@@ -8,7 +8,7 @@ use super::user::{done, with_list};
 use super::{Session, block_on, failed, prefix_end};
 use crate::client::Retry;
 use crate::exit::{Exit, Outcome};
-use crate::flags::{Invocation, Parsed};
+use crate::flags::{FlagSet, Invocation};
 use crate::json::Object;
 use crate::print::{Sentence, fields, json};
 
@@ -247,7 +247,7 @@ pub fn revoke(invocation: &mut Invocation) -> Outcome {
 
 /// The keys that arguments and flags name. Without a key a single permission is that
 /// of the key of one zero byte, as in the reference.
-fn range(keys: &[Vec<u8>], flags: &Parsed) -> Result<(Vec<u8>, Vec<u8>), Exit> {
+fn range(keys: &[Vec<u8>], flags: &FlagSet) -> Result<(Vec<u8>, Vec<u8>), Exit> {
     let (prefix, from_key) = (flags.boolean("prefix"), flags.boolean("from-key"));
     let key = &keys[0];
     let both = || Exit::bad_args("--from-key and --prefix flags are mutually exclusive");

@@ -11,8 +11,8 @@ use super::{Session, block_on, del, failed, get, put};
 use crate::client::Retry;
 use crate::exit::{Exit, Outcome, code};
 use crate::flags::{self, Invocation};
-use crate::go::{number, quote};
 use crate::print;
+use go::{quote, strconv};
 
 /// The command.
 pub fn run(invocation: &mut Invocation) -> Outcome {
@@ -86,7 +86,7 @@ struct Parts {
 impl Parts {
     /// Reads as far as the text makes sense; true when it does to the end.
     fn read(&mut self, text: &[u8]) -> bool {
-        let Ok((key, rest)) = quote::unquote(text.trim_ascii_start()) else {
+        let Ok((key, rest)) = strconv::unquote(text.trim_ascii_start()) else {
             return false;
         };
         self.key = key;
@@ -99,7 +99,7 @@ impl Parts {
             .position(u8::is_ascii_whitespace)
             .unwrap_or(rest.len());
         self.operator = rest[..end].to_vec();
-        let Ok((value, _)) = quote::unquote(rest[end..].trim_ascii_start()) else {
+        let Ok((value, _)) = strconv::unquote(rest[end..].trim_ascii_start()) else {
             return false;
         };
         self.value = value;
@@ -116,13 +116,13 @@ fn parse_compare(line: &[u8]) -> Result<pb::Compare, Exit> {
     if !parts.read(&line[at + 1..]) {
         return Err(invalid(format!(
             "malformed comparison: {shown}; got {target}({}) {} {}",
-            quote::quote(&parts.key),
+            quote(&parts.key),
             String::from_utf8_lossy(&parts.operator),
-            quote::quote(&parts.value)
+            quote(&parts.value)
         )));
     }
     let number = || {
-        number::parse_i64(&parts.value, 10)
+        strconv::parse_i64(&parts.value, 10)
             .map_err(|_| invalid(format!("invalid txn compare request: {shown}")))
     };
     let (target, union) = match target.as_ref() {
@@ -193,7 +193,7 @@ pub fn split_words(line: &[u8]) -> Result<Vec<Vec<u8>>, Exit> {
     let mut rest = line.trim_ascii();
     while let Some(&first) = rest.first() {
         let (word, tail) = match first {
-            b'"' => quote::unquote(rest).map_err(|error| invalid(error.to_string()))?,
+            b'"' => strconv::unquote(rest).map_err(|error| invalid(error.to_string()))?,
             b'\'' => match rest[1..].iter().position(|&b| b == b'\'') {
                 Some(end) => (rest[1..=end].to_vec(), &rest[end + 2..]),
                 None => (Vec::new(), &rest[1..]),

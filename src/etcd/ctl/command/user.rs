@@ -7,7 +7,7 @@ use wire::etcdserverpb as pb;
 use super::{Session, block_on, failed, role};
 use crate::client::Retry;
 use crate::exit::{Exit, Outcome};
-use crate::flags::{Invocation, Parsed};
+use crate::flags::{FlagSet, Invocation};
 use crate::json::{Object, list, string};
 use crate::password;
 use crate::print::{self, Sentence, fields, json};
@@ -48,7 +48,7 @@ pub fn add(invocation: &mut Invocation) -> Outcome {
 
 /// The user's name and password: `name:password`, or the password from a flag, from
 /// standard input or from whoever sits at the terminal.
-fn name_and_password(typed: String, flags: &Parsed) -> Result<(String, String), Exit> {
+fn name_and_password(typed: String, flags: &FlagSet) -> Result<(String, String), Exit> {
     let flag = flags.text("new-user-password");
     if !flag.is_empty() {
         return Ok((typed, flag.to_owned()));
@@ -63,7 +63,7 @@ fn name_and_password(typed: String, flags: &Parsed) -> Result<(String, String), 
     Ok((typed, password))
 }
 
-fn new_password(name: &str, flags: &Parsed) -> Result<String, Exit> {
+fn new_password(name: &str, flags: &FlagSet) -> Result<String, Exit> {
     let failed = |error: std::io::Error| Exit::bad_args(format!("failed to ask password: {error}"));
     if !flags.boolean("interactive") {
         return password::read_word().map_err(failed);

@@ -11,9 +11,9 @@ use wire::etcdserverpb as pb;
 use super::{Session, block_on, prefix_end, txn};
 use crate::client::{RpcError, WatchEvent, Watcher};
 use crate::exit::{Exit, Outcome, code};
-use crate::flags::{self, Invocation, Parsed};
-use crate::go::{os, quote::quote};
+use crate::flags::{self, FlagSet, Invocation};
 use crate::print::{self, simple};
+use go::{os, quote};
 
 const BAD_COUNT: &str = "bad number of arguments";
 const BAD_COUNT_ENVIRONMENT: &str = "bad number of arguments (found conflicting environment key)";
@@ -130,7 +130,7 @@ impl Plan {
         })
     }
 
-    fn request(&self, parsed: &Parsed) -> Result<pb::WatchCreateRequest, &'static str> {
+    fn request(&self, parsed: &FlagSet) -> Result<pb::WatchCreateRequest, &'static str> {
         let key = self.keys.first().ok_or(BAD_COUNT)?;
         let prefix = parsed.boolean("prefix");
         let (key, range_end) = match self.keys.get(1) {
@@ -221,7 +221,7 @@ fn read_lines() -> mpsc::UnboundedReceiver<Vec<u8>> {
     receiver
 }
 
-fn plan_of_line(words: &[Vec<u8>], environment: &Environment) -> Result<(Parsed, Plan), String> {
+fn plan_of_line(words: &[Vec<u8>], environment: &Environment) -> Result<(FlagSet, Plan), String> {
     let (_, parsed) = flags::parse_line(&crate::tables::ETCDCTL, words)?;
     let plan = Plan::from_arguments(&words[1..], &parsed.args, environment)?;
     if plan.keys.is_empty() {
@@ -291,7 +291,7 @@ fn run_command(exec: &[Vec<u8>], revision: i64, event: &wire::mvccpb::Event) -> 
         },
         Err(error) => os::exec_error(&exec[0], &error),
     };
-    let quoted: Vec<String> = exec.iter().map(|w| quote(w)).collect();
+    let quoted: Vec<String> = exec.iter().map(quote).collect();
     tell!("command [{}] error ({why})", quoted.join(" "));
     Err(Exit::silent(code::ERROR))
 }

@@ -10,8 +10,8 @@ use wire::raftpb::EntryType;
 use wire::walpb;
 
 use super::{OfflineError, database_file, open, snap_dir, wal_dir};
-use crate::go::quote::quote;
 use crate::log::{Field, Level, console};
+use go::quote;
 
 /// A storage version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -32,7 +32,7 @@ pub enum OfflineError {
     #[error(transparent)]
     Log(#[from] wal::Error),
     /// A file operation failed.
-    #[error("{}", crate::go::os::path_error(.operation, .path, .source))]
+    #[error("{}", go::os::path_error(.operation, .path, .source))]
     File {
         /// Go's name of the operation.
         operation: &'static str,

@@ -4,7 +4,7 @@
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 
 use super::Flag;
-use super::parse::Parsed;
+use super::FlagSet;
 use crate::exit::{Exit, Outcome, code};
 use crate::log::{Field, Json, Level};
 
@@ -16,7 +16,7 @@ pub fn variable(prefix: &str, name: &str) -> String {
 /// Sets `flags` that the command line left alone. A variable that the command
 /// line contradicts ends the program; one that nobody knows is warned of.
 pub fn apply(
-    parsed: &mut Parsed,
+    parsed: &mut FlagSet,
     flags: &[&'static Flag],
     prefix: &str,
     extra: &[&str],
@@ -34,7 +34,7 @@ pub fn apply(
         };
         // A value that can't be read leaves the flag alone without a word, and
         // so does the reference.
-        let _ = parsed.set(flag, value.as_bytes());
+        let _ = parsed.set(flag.name, value.as_bytes());
         used.push(name);
     }
     used.extend(extra.iter().map(|name| variable(prefix, name)));

@@ -7,10 +7,10 @@
 mod complete;
 mod env;
 mod find;
-mod parse;
+#[cfg(test)]
+mod tests;
 mod usage_ctl;
 mod usage_utl;
-mod value;
 
 use std::ffi::OsString;
 use std::io::Write;
@@ -18,56 +18,7 @@ use std::os::unix::ffi::OsStringExt;
 
 use crate::exit::{Exit, Outcome};
 
-pub use parse::Parsed;
-pub use value::Kind;
-
-/// A flag of a command.
-#[derive(Debug)]
-pub struct Flag {
-    /// Long name, without dashes.
-    pub name: &'static str,
-    /// One-letter name; `None` when it has none.
-    pub short: Option<char>,
-    /// What it takes.
-    pub kind: Kind,
-    /// The default as one would type it; empty for an empty string or list.
-    pub default: &'static str,
-    /// A line for the help.
-    pub help: &'static str,
-    /// The command refuses to run without it.
-    pub required: bool,
-}
-
-impl Flag {
-    /// A flag without short name that may be left out.
-    pub const fn new(
-        name: &'static str,
-        kind: Kind,
-        default: &'static str,
-        help: &'static str,
-    ) -> Self {
-        Self {
-            name,
-            short: None,
-            kind,
-            default,
-            help,
-            required: false,
-        }
-    }
-
-    /// The same with a one-letter name.
-    pub const fn short(mut self, letter: char) -> Self {
-        self.short = Some(letter);
-        self
-    }
-
-    /// The same, demanded.
-    pub const fn required(mut self) -> Self {
-        self.required = true;
-        self
-    }
-}
+pub use go::pflag::{Flag, FlagSet, Kind};
 
 /// A command, with the commands below it.
 pub struct Command {
@@ -137,7 +88,7 @@ pub struct Invocation {
     /// From the root to the command itself.
     pub path: Vec<&'static Command>,
     /// Flags and arguments.
-    pub parsed: Parsed,
+    pub parsed: FlagSet,
     /// All words of the command line, the program's name included.
     pub words: Vec<Vec<u8>>,
 }
@@ -231,21 +182,15 @@ fn dispatch(program: &'static Program, words: Vec<Vec<u8>>) -> Outcome {
             command.deprecated
         );
     }
-    let parsed = parse::parse(&path, &rest).map_err(failed)?;
+    let parsed = parse(&path, &rest).map_err(failed)?;
     let run = match command.run {
-        Some(run) if !parsed.help => run,
+        Some(run) if !parsed.boolean("help") => run,
         _ => {
             print_stdout(&usage(program.style, &path));
             return Ok(());
         }
     };
-    let missing = parsed.missing_required(&path);
-    if !missing.is_empty() {
-        return Err(failed(format!(
-            "required flag(s) \"{}\" not set",
-            missing.join("\", \"")
-        )));
-    }
+    go::cobra::check_required(&parsed).map_err(failed)?;
     run(&mut Invocation {
         path,
         parsed,
@@ -288,8 +233,18 @@ fn print_stdout(text: &str) {
     let _ = std::io::stdout().write_all(text.as_bytes());
 }
 
-/// The flag that every command has.
-pub(crate) const HELP_FLAG: Flag = Flag::new("help", Kind::Bool, "false", "").short('h');
+/// The flags of the command at the end of `path`, with their defaults.
+fn flag_set(path: &[&'static Command]) -> FlagSet {
+    let copied = |flags: Vec<&Flag>| flags.into_iter().copied().collect::<Vec<_>>();
+    FlagSet::new(&copied(local_flags(path)), &copied(global_flags(path)))
+}
+
+/// Parses the words that are left for the command at the end of `path`.
+fn parse(path: &[&'static Command], words: &[Vec<u8>]) -> Result<FlagSet, String> {
+    let mut flags = flag_set(path);
+    flags.parse(words)?;
+    Ok(flags)
+}
 
 /// The commands below that help lists, sorted by name.
 fn listed(command: &'static Command) -> Vec<&'static Command> {
@@ -302,7 +257,7 @@ fn listed(command: &'static Command) -> Vec<&'static Command> {
 fn local_flags(path: &[&'static Command]) -> Vec<&'static Flag> {
     let command = path.last().expect("a path holds at least the root");
     let mut flags: Vec<&'static Flag> = command.flags.iter().chain(command.persistent).collect();
-    flags.push(&HELP_FLAG);
+    flags.push(&go::pflag::HELP);
     flags.sort_by_key(|f| f.name);
     flags
 }
@@ -339,10 +294,10 @@ fn use_line(path: &[&'static Command]) -> String {
 pub fn parse_line(
     program: &'static Program,
     words: &[Vec<u8>],
-) -> Result<(&'static str, Parsed), String> {
+) -> Result<(&'static str, FlagSet), String> {
     let (path, rest) = find::find(&program.root, words)?;
     let command = *path.get(1).ok_or("no command")?;
-    Ok((command.name, parse::parse(&path[1..], &rest)?))
+    Ok((command.name, parse(&path[1..], &rest)?))
 }
 
 pub use env::variable;

@@ -1,8 +1,8 @@
 //! `etcdctl`'s help: the layout of `pkg/cobrautl/help.go`.
 
 use super::{Command, Flag, Kind, command_path, global_flags, listed, local_flags, use_line};
-use crate::go::{quote::quote, tabwriter};
 use crate::version;
+use go::{quote, tabwriter};
 
 /// The help of the command at the end of `path`.
 pub fn usage(path: &[&'static Command]) -> String {
@@ -42,7 +42,7 @@ pub fn usage(path: &[&'static Command]) -> String {
         list_flags(&global, &label, &mut text);
     }
     text.push('\n');
-    tabwriter::align(&text)
+    tabwriter::Layout::tabs(0, 1).format(&text)
 }
 
 fn list_commands(command: &'static Command, prefix: &str, text: &mut String) {
@@ -64,8 +64,8 @@ fn list_flags(flags: &[&'static Flag], help: &str, text: &mut String) {
         let default = match flag.kind {
             Kind::Bool => format!("[={}]", flag.default),
             Kind::Text => format!("={}", quote(flag.default.as_bytes())),
-            Kind::List => format!("=[{}]", flag.default),
-            Kind::Int | Kind::Uint | Kind::Duration => format!("={}", flag.default),
+            Kind::List | Kind::Array => format!("=[{}]", flag.default),
+            Kind::Int | Kind::Uint | Kind::Level | Kind::Duration => format!("={}", flag.default),
         };
         let about = if flag.name == "help" { help } else { flag.help };
         text.push_str(&format!("{names}{default}\t{about}\n"));

@@ -1,7 +1,7 @@
 //! Cobra's own help, which `etcdutl` uses.
 
 use super::{Command, Flag, Kind, command_path, global_flags, listed, local_flags, use_line};
-use crate::go::quote::quote;
+use go::quote;
 
 /// Columns that names of commands are padded to at least.
 const NAME_PADDING: usize = 11;

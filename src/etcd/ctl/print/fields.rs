@@ -6,7 +6,7 @@ use wire::mvccpb::KeyValue;
 
 use super::simple::event_type;
 use super::{EndpointHash, EndpointHealth, EndpointStatus, header as header_of};
-use crate::go::quote::quote;
+use go::quote;
 
 fn plain(out: &mut Vec<u8>, name: &str, value: impl std::fmt::Display) {
     out.extend_from_slice(format!("\"{name}\" : {value}\n").as_bytes());

@@ -3,7 +3,7 @@
 use wire::etcdserverpb as pb;
 
 use super::{EndpointHash, EndpointHealth, EndpointStatus, header};
-use crate::go::size;
+use go::humanize;
 
 /// Column names and rows.
 pub type Table = (&'static [&'static str], Vec<Vec<String>>);
@@ -59,7 +59,7 @@ pub fn status(lines: &[EndpointStatus]) -> Table {
             line.endpoint.clone(),
             format!("{member:x}"),
             response.version.clone(),
-            size::bytes(response.db_size as u64),
+            humanize::bytes(response.db_size as u64),
             (response.leader == member).to_string(),
             response.is_learner.to_string(),
             response.raft_term.to_string(),

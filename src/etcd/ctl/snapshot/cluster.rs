@@ -9,9 +9,9 @@ use std::time::{Duration, Instant};
 use mvcc::Member;
 
 use super::error::SnapshotError;
-use crate::go::quote::quote;
 use crate::log::{Field, Level, console};
 use crate::urls;
+use go::quote;
 
 /// How long a name of `--initial-advertise-peer-urls` may stay unknown.
 const RESOLVE_TIMEOUT: Duration = Duration::from_secs(30);

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 use bolt::{Db, Options, ReadTx, WriteTx};
 
 use super::error::SnapshotError;
-use crate::go::{duration, quote::quote, size};
 use crate::log::{Field, Level, console};
+use go::{humanize, quote};
 
 /// Keys written in one transaction.
 const BATCH: usize = 10_000;
@@ -32,9 +32,9 @@ pub fn defragment(data_dir: &Path) -> Result<(), SnapshotError> {
     let fields = [
         Field::text("path", &shown),
         Field::number("current-db-size-bytes", bytes),
-        Field::text("current-db-size", &size::bytes(bytes)),
+        Field::text("current-db-size", &humanize::bytes(bytes)),
         Field::number("current-db-size-in-use-bytes", used),
-        Field::text("current-db-size-in-use", &size::bytes(used)),
+        Field::text("current-db-size-in-use", &humanize::bytes(used)),
     ];
     console(
         Level::Info,
@@ -64,17 +64,14 @@ pub fn defragment(data_dir: &Path) -> Result<(), SnapshotError> {
             i128::from(new_bytes) - i128::from(bytes),
         ),
         Field::number("current-db-size-bytes", new_bytes),
-        Field::text("current-db-size", &size::bytes(new_bytes)),
+        Field::text("current-db-size", &humanize::bytes(new_bytes)),
         Field::number(
             "current-db-size-in-use-bytes-diff",
             i128::from(new_used) - i128::from(used),
         ),
         Field::number("current-db-size-in-use-bytes", new_used),
-        Field::text("current-db-size-in-use", &size::bytes(new_used)),
-        Field::text(
-            "took",
-            &duration::format(started.elapsed().as_nanos() as i64),
-        ),
+        Field::text("current-db-size-in-use", &humanize::bytes(new_used)),
+        Field::text("took", &go::duration(started.elapsed())),
     ];
     console(
         Level::Info,

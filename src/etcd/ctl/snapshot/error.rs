@@ -3,9 +3,9 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::go::os;
-use crate::go::quote::quote;
 use crate::urls::UrlError;
+use go::os;
+use go::quote;
 
 /// See the module.
 #[derive(Debug, thiserror::Error)]

@@ -11,8 +11,8 @@ use wire::etcdserverpb as pb;
 use super::error::SnapshotError;
 use super::has_hash;
 use crate::client::{self, Client, Config, Retry, RpcError};
-use crate::go::{os, size};
 use crate::log::{Field, Json, Level};
+use go::{humanize, os};
 
 /// `file exists`, the same on every Linux.
 const EEXIST: i32 = 17;
@@ -57,8 +57,8 @@ pub async fn save(
         "fetched snapshot",
         &[
             Field::text("endpoint", &endpoint),
-            Field::text("size", &size::bytes(length)),
-            Field::text("took", &size::ago(started.elapsed())),
+            Field::text("size", &humanize::bytes(length)),
+            Field::text("took", &humanize::ago(started.elapsed())),
         ],
     );
     // Go refuses to rename over a directory before the system does.

@@ -7,9 +7,9 @@ use bolt::{Db, Options, Passed};
 
 use super::error::SnapshotError;
 use crate::exit::{Exit, code};
-use crate::go::size;
 use crate::json::Object;
 use crate::table;
+use go::humanize;
 
 /// What a file holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -61,7 +61,7 @@ impl Status {
             format!("{:x}", self.hash),
             self.revision.to_string(),
             self.keys.to_string(),
-            size::bytes(self.bytes),
+            humanize::bytes(self.bytes),
         ];
         Ok(match format {
             StatusFormat::Simple => format!("{}\n", row.join(", ")),

@@ -18,7 +18,8 @@ use super::{
     password,
     url::Url,
 };
-use crate::{client, go::quote::quote};
+use crate::client;
+use go::quote;
 
 const DEFAULT_ENDPOINTS: &str = "http://127.0.0.1:2379,http://127.0.0.1:4001";
 /// `defaultDialTimeout`.

@@ -3,18 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::go::{duration, number, quote::quote};
-
-/// What a flag's value is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
-    Bool,
-    Text,
-    Int,
-    Duration,
-    /// May be given several times.
-    List,
-}
+pub use go::pflag::Kind;
+use go::pflag::Value;
 
 /// A flag with all its names.
 #[derive(Clone, Copy, Debug)]
@@ -81,39 +71,22 @@ impl Values {
 pub fn parse(flags: &[Flag], words: &[String]) -> Result<(Values, Vec<String>), String> {
     let mut values = Values::default();
     let mut used: BTreeMap<&str, &str> = BTreeMap::new();
-    let mut at = 0;
-    while let Some(word) = words.get(at) {
-        if word.len() < 2 || !word.starts_with('-') {
-            break;
-        }
-        at += 1;
-        if word == "--" {
-            break;
-        }
-        let bare = word.strip_prefix("--").unwrap_or(&word[1..]);
-        if bare.is_empty() || bare.starts_with(['-', '=']) {
-            return Err(format!("bad flag syntax: {word}"));
-        }
-        let (name, value) = match bare.split_once('=') {
-            Some((name, value)) => (name, Some(value)),
-            None => (bare, None),
+    let find = |name: &str| {
+        flags
+            .iter()
+            .find(|flag| flag.is_called(name))
+            .map(|flag| (flag, flag.kind))
+    };
+    let mut rest = words;
+    while let Some((flag, setting)) =
+        go::flag::next(&mut rest, find).map_err(|error| error.to_string())?
+    {
+        let value = match setting.value()? {
+            Value::Duration(nanos) => nanos.to_string(),
+            Value::List(_) => setting.text.to_owned(),
+            other => other.to_string(),
         };
-        let Some(flag) = flags.iter().find(|flag| flag.is_called(name)) else {
-            return Err(format!("flag provided but not defined: -{name}"));
-        };
-        let value = match (flag.kind, value) {
-            (Kind::Bool, None) => "true",
-            (_, Some(value)) => value,
-            (_, None) => {
-                let value = words
-                    .get(at)
-                    .ok_or_else(|| format!("flag needs an argument: -{name}"))?;
-                at += 1;
-                value
-            }
-        };
-        let value = read(flag.kind, name, value)?;
-        let known = flag.all().find(|known| *known == name).unwrap_or_default();
+        let known = setting.name;
         if let Some(before) = used.insert(flag.name(), known)
             && before != known
         {
@@ -125,30 +98,7 @@ pub fn parse(flags: &[Flag], words: &[String]) -> Result<(Values, Vec<String>), 
         }
         values.0.entry(flag.name()).or_default().push(value);
     }
-    Ok((values, words[at..].to_vec()))
-}
-
-fn read(kind: Kind, name: &str, value: &str) -> Result<String, String> {
-    let shown = quote(value.as_bytes());
-    let invalid = |why: &str| format!("invalid value {shown} for flag -{name}: {why}");
-    match kind {
-        Kind::Text | Kind::List => Ok(value.to_owned()),
-        Kind::Bool => number::parse_bool(value.as_bytes())
-            .map(|value| value.to_string())
-            .map_err(|_| format!("invalid boolean value {shown} for -{name}: parse error")),
-        Kind::Int => number::parse_i64(value.as_bytes(), 0)
-            .map(|value| value.to_string())
-            .map_err(|error| {
-                let text = error.to_string();
-                invalid(match text.ends_with("value out of range") {
-                    true => "value out of range",
-                    false => "parse error",
-                })
-            }),
-        Kind::Duration => duration::parse(value.as_bytes())
-            .map(|nanos| nanos.to_string())
-            .map_err(|_| invalid("parse error")),
-    }
+    Ok((values, rest.to_vec()))
 }
 
 /// Moves the flags among a command's words to the front. A word after a flag moves with
@@ -175,10 +125,5 @@ pub fn reorder(flags: &[Flag], words: &[String]) -> Vec<String> {
 }
 
 fn is_flag(flags: &[Flag], word: &str) -> bool {
-    if word == "-" || !word.starts_with('-') {
-        return false;
-    }
-    let name = word.strip_prefix("--").unwrap_or(&word[1..]);
-    let name = name.split('=').next().unwrap_or_default();
-    flags.iter().any(|flag| flag.is_called(name))
+    go::flag::split(word).is_some_and(|(name, _)| flags.iter().any(|flag| flag.is_called(name)))
 }

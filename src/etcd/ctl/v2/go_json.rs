@@ -27,13 +27,13 @@ fn syntax_error(body: &[u8]) -> Option<String> {
             let next = rest.chars().next()?;
             Some(format!(
                 "invalid character {} after top-level value",
-                crate::go::quote::quote_char(next)
+                go::strconv::quote_char(next)
             ))
         }
         '{' | '[' | '"' | '-' | 't' | 'f' | 'n' => None,
         other => Some(format!(
             "invalid character {} looking for beginning of value",
-            crate::go::quote::quote_char(other)
+            go::strconv::quote_char(other)
         )),
     }
 }

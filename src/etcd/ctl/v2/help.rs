@@ -27,7 +27,7 @@ fn flag(flag: &Flag) -> (String, String) {
     let default = match flag.kind {
         Kind::Duration => {
             let nanos = flag.default.parse().unwrap_or_default();
-            format!(" (default: {})", crate::go::duration::format(nanos))
+            format!(" (default: {})", go::signed_duration(nanos))
         }
         _ if flag.default.is_empty() => String::new(),
         _ => format!(" (default: {})", flag.default),
@@ -37,10 +37,10 @@ fn flag(flag: &Flag) -> (String, String) {
 
 /// Two columns, indented.
 fn columns(rows: &[(String, String)]) -> String {
-    let width = rows.iter().map(|(left, _)| left.len()).max().unwrap_or(0);
-    rows.iter()
-        .map(|(left, right)| format!("   {left:width$}  {right}\n"))
-        .collect()
+    let lines = rows
+        .iter()
+        .map(|(left, right)| format!("   {left}\t{right}\n"));
+    go::tabwriter::Layout::spaces(1, 2).format(&lines.collect::<String>())
 }
 
 fn commands(commands: &[Command]) -> Vec<(String, String)> {

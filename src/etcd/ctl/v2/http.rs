@@ -84,7 +84,7 @@ impl Transport {
     ) -> Result<http::Response<Incoming>, Failure> {
         let other = |text: &str| Failure::Other(text.to_owned());
         if !matches!(url.scheme.as_str(), "http" | "https") {
-            let scheme = crate::go::quote::quote(url.scheme.as_bytes());
+            let scheme = go::quote(url.scheme.as_bytes());
             return Err(Failure::Other(format!(
                 "unsupported protocol scheme {scheme}"
             )));

@@ -66,7 +66,7 @@ pub fn read(answer: &Answer) -> Result<Response, Failure> {
     let mut response: Response =
         serde_json::from_slice(&answer.body).map_err(|_| Failure::invalid_json())?;
     if !answer.index.is_empty() {
-        response.index = crate::go::number::parse_u64(answer.index.as_bytes(), 10)
+        response.index = go::strconv::parse_u64(answer.index.as_bytes(), 10)
             .map_err(|error| Failure::Other(error.to_string()))?;
     }
     Ok(response)

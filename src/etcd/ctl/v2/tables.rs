@@ -87,7 +87,7 @@ const TTL: Flag = int("ttl", "TTL in seconds; 0 never expires");
 const SORT: Flag = yes("sort", "sort by name");
 const QUORUM: Flag = yes("quorum, q", "perform a quorum read");
 const AFTER: Flag = int("after-index", "start after this index");
-const ROLES: Flag = flag("roles", Kind::List, "", "role name; can be repeated");
+const ROLES: Flag = flag("roles", Kind::Array, "", "role name; can be repeated");
 
 const PERMISSIONS: &[Flag] = &[
     text("path", "a path, or a prefix followed by *"),

@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use crate::go::quote::quote;
+use go::quote;
 
 /// An endpoint.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -60,12 +60,8 @@ fn is_late(key: &str) -> bool {
 /// Where the YAML breaks, or which key has a value of the wrong type, in the
 /// reference's words.
 pub fn parse(text: &str) -> Result<(Values, Vec<String>), String> {
-    let document: Value = if text.trim().is_empty() {
-        Value::Null
-    } else {
-        serde_saphyr::from_str(text)
-            .map_err(|error| format!("error converting YAML to JSON: {error}"))?
-    };
+    let document = go::yaml::parse_one(text)
+        .map_err(|error| format!("error converting YAML to JSON: {error}"))?;
     let mut file = File::default();
     match document {
         Value::Null => {}

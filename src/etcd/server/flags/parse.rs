@@ -1,10 +1,9 @@
 //! Reads a command line as Go's `flag` package reads it, and the `ETCD_…`
 //! environment as etcd does (`pkg/flags/flag.go`).
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    num::{IntErrorKind, ParseIntError},
-};
+use std::collections::{BTreeMap, BTreeSet};
+
+use go::{flag, pflag, strconv};
 
 use super::{
     table::{self, Flag, Kind},
@@ -45,19 +44,19 @@ impl Values {
     /// A yes or no.
     #[must_use]
     pub fn bool(&self, name: &str) -> bool {
-        parse_bool(self.text(name)).unwrap_or(false)
+        strconv::parse_bool(self.text(name).as_bytes()).unwrap_or(false)
     }
 
     /// A number; 0 stands for what can't be read, which [`Values::set`] does not let in.
     #[must_use]
     pub fn uint(&self, name: &str) -> u64 {
-        parse_uint(self.text(name)).unwrap_or(0)
+        strconv::parse_u64(self.text(name).as_bytes(), 0).unwrap_or(0)
     }
 
     /// A number that may be negative.
     #[must_use]
     pub fn int(&self, name: &str) -> i64 {
-        parse_int(self.text(name)).unwrap_or(0)
+        strconv::parse_i64(self.text(name).as_bytes(), 0).unwrap_or(0)
     }
 
     /// A duration in nanoseconds.
@@ -101,36 +100,30 @@ impl Values {
     }
 }
 
-fn same(flag: &Flag, value: &str) -> bool {
+/// How Go's `flag` package sees a flag. etcd's own types are text to it.
+fn go_kind(flag: &Flag) -> pflag::Kind {
     match flag.kind {
-        Kind::Bool => parse_bool(value) == parse_bool(flag.default),
-        Kind::Duration => go::parse_duration(value) == go::parse_duration(flag.default),
-        Kind::Uint | Kind::Uint32 => parse_uint(value) == parse_uint(flag.default),
-        Kind::Int => parse_int(value) == parse_int(flag.default),
-        _ => value == flag.default,
+        Kind::Bool | Kind::Ignored => pflag::Kind::Bool,
+        Kind::Uint | Kind::Uint32 => pflag::Kind::Uint,
+        Kind::Int => pflag::Kind::Int,
+        Kind::Duration => pflag::Kind::Duration,
+        Kind::Text | Kind::Urls | Kind::Words | Kind::OneOf(_) => pflag::Kind::Text,
     }
+}
+
+fn same(flag: &Flag, value: &str) -> bool {
+    go_kind(flag).parse(value.as_bytes()) == go_kind(flag).parse(flag.default.as_bytes())
 }
 
 fn check(flag: &Flag, value: &str) -> Result<(), String> {
     match flag.kind {
         Kind::Text | Kind::Words | Kind::Ignored => Ok(()),
-        Kind::Bool => parse_bool(value)
+        Kind::Bool | Kind::Uint | Kind::Int | Kind::Duration => {
+            flag::parse_value(go_kind(flag), value).map(drop)
+        }
+        Kind::Uint32 => strconv::parse_uint(value.as_bytes(), 0, 32)
             .map(drop)
-            .ok_or_else(|| "parse error".to_owned()),
-        Kind::Uint => parse_uint(value).map(drop),
-        Kind::Uint32 => match parse_uint(value) {
-            Ok(n) if u32::try_from(n).is_ok() => Ok(()),
-            Ok(_) => Err(format!(
-                "strconv.ParseUint: parsing {value:?}: value out of range"
-            )),
-            Err(_) => Err(format!(
-                "strconv.ParseUint: parsing {value:?}: invalid syntax"
-            )),
-        },
-        Kind::Int => parse_int(value).map(drop),
-        Kind::Duration => go::parse_duration(value)
-            .map(drop)
-            .map_err(|_| "parse error".to_owned()),
+            .map_err(|error| error.to_string()),
         Kind::Urls if value == flag.default || (value.is_empty() && flag.default != "*") => Ok(()),
         Kind::Urls => url::parse_list(value).map(drop),
         Kind::OneOf(words) if words.contains(&value) => Ok(()),
@@ -139,93 +132,25 @@ fn check(flag: &Flag, value: &str) -> Result<(), String> {
     }
 }
 
-fn parse_bool(text: &str) -> Option<bool> {
-    match text {
-        "1" | "t" | "T" | "true" | "TRUE" | "True" => Some(true),
-        "0" | "f" | "F" | "false" | "FALSE" | "False" => Some(false),
-        _ => None,
-    }
-}
-
-/// Go's words for a number that can't be.
-fn number_error(error: &ParseIntError) -> String {
-    match error.kind() {
-        IntErrorKind::PosOverflow | IntErrorKind::NegOverflow => "value out of range".to_owned(),
-        _ => "parse error".to_owned(),
-    }
-}
-
-fn parse_uint(text: &str) -> Result<u64, String> {
-    if text.starts_with('+') {
-        return Err("parse error".to_owned());
-    }
-    match text.strip_prefix("0x").or_else(|| text.strip_prefix("0X")) {
-        Some(hex) => u64::from_str_radix(hex, 16),
-        None => text.parse(),
-    }
-    .map_err(|error| number_error(&error))
-}
-
-fn parse_int(text: &str) -> Result<i64, String> {
-    text.parse().map_err(|error| number_error(&error))
-}
-
 /// Reads the words after the program's name.
 ///
 /// # Errors
 /// What Go's `flag` package prints on standard error before the usage (exit
 /// status 2), or, as [`Trouble::Stray`], the first word that is no flag.
-pub fn command_line(words: &[String]) -> Result<Asked, Trouble> {
+pub fn command_line(mut words: &[String]) -> Result<Asked, Trouble> {
     let mut values = Values::default();
-    let mut words = words.iter();
-    while let Some(word) = words.next() {
-        let Some(rest) = word.strip_prefix('-').filter(|rest| !rest.is_empty()) else {
-            return Err(Trouble::Stray(word.clone()));
-        };
-        let rest = rest.strip_prefix('-').unwrap_or(rest);
-        if rest.is_empty() {
-            // "--" ends the flags.
-            return match words.next() {
-                Some(stray) => Err(Trouble::Stray(stray.clone())),
-                None => Ok(Asked::Run(values)),
-            };
+    let find = |name: &str| table::find(name).map(|flag| (flag, go_kind(flag)));
+    loop {
+        match flag::next(&mut words, find) {
+            Ok(Some((flag, setting))) => values
+                .set(flag, setting.text)
+                .map_err(|reason| Trouble::Usage(setting.invalid(&reason)))?,
+            Ok(None) if words.is_empty() => return Ok(Asked::Run(values)),
+            Ok(None) => return Err(Trouble::Stray(words[0].clone())),
+            Err(flag::Error::Undefined("help" | "h")) => return Ok(Asked::Help),
+            Err(error) => return Err(Trouble::Usage(error.to_string())),
         }
-        if rest.starts_with(['-', '=']) {
-            return Err(Trouble::Usage(format!("bad flag syntax: {word}")));
-        }
-        let (name, inline) = match rest.split_once('=') {
-            Some((name, value)) => (name, Some(value)),
-            None => (rest, None),
-        };
-        let Some(flag) = table::find(name) else {
-            if name == "help" || name == "h" {
-                return Ok(Asked::Help);
-            }
-            return Err(Trouble::Usage(format!(
-                "flag provided but not defined: -{name}"
-            )));
-        };
-        if matches!(flag.kind, Kind::Bool | Kind::Ignored) {
-            let value = inline.unwrap_or("true");
-            values.set(flag, value).map_err(|error| {
-                Trouble::Usage(format!(
-                    "invalid boolean value {value:?} for -{name}: {error}"
-                ))
-            })?;
-            continue;
-        }
-        let value = match inline {
-            Some(value) => value.to_owned(),
-            None => match words.next() {
-                Some(value) => value.clone(),
-                None => return Err(Trouble::Usage(format!("flag needs an argument: -{name}"))),
-            },
-        };
-        values.set(flag, &value).map_err(|error| {
-            Trouble::Usage(format!("invalid value {value:?} for flag -{name}: {error}"))
-        })?;
     }
-    Ok(Asked::Run(values))
 }
 
 /// Why a command line can't be read.

@@ -369,3 +369,18 @@ fn a_member_that_listens_everywhere_is_found_at_the_machines_address() {
         "{error}"
     );
 }
+
+#[test]
+fn the_file_is_parsed_like_go_yaml() {
+    use super::file::parse;
+    let (values, _) = parse("---\npre-vote: off\nsnapshot-count: 0x10\n").unwrap();
+    assert_eq!(
+        (values.bool("pre-vote"), values.uint("snapshot-count")),
+        (false, 16)
+    );
+    assert!(parse("").is_ok() && parse("# nothing\n").is_ok());
+    assert_eq!(
+        parse("a: b: c\n").unwrap_err(),
+        "error converting YAML to JSON: yaml: mapping values are not allowed in this context"
+    );
+}

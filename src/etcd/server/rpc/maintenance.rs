@@ -156,7 +156,7 @@ fn send_snapshot(snapshot: &bolt::ReadTx, pieces: Pieces) {
     let (total, started) = (snapshot.size_bytes(), Instant::now());
     crate::info!(
         "v3rpc/maintenance.go:131", "sending database snapshot to client",
-        "total-bytes" => total, "size" => crate::size::bytes(total),
+        "total-bytes" => total, "size" => go::humanize::bytes(total),
     );
     let mut out = PieceWriter {
         pieces,
@@ -186,7 +186,7 @@ fn send_snapshot(snapshot: &bolt::ReadTx, pieces: Pieces) {
         measures().backend_snapshot.observe(started.elapsed());
         crate::info!(
             "v3rpc/maintenance.go:183", "successfully sent database snapshot to client",
-            "total-bytes" => total, "size" => crate::size::bytes(total),
+            "total-bytes" => total, "size" => go::humanize::bytes(total),
             "took" => go::duration(started.elapsed()),
         );
     }

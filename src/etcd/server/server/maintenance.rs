@@ -199,7 +199,7 @@ pub(super) fn defragment(
 ) -> mvcc::Result<()> {
     let begun = Instant::now();
     let sizes = || (store.size_bytes() as i64, store.in_use_bytes() as i64);
-    let shown = |size: i64| crate::size::bytes(size as u64);
+    let shown = |size: i64| go::humanize::bytes(size as u64);
     let (size_before, in_use_before) = sizes();
     crate::info!("backend/backend.go:509", "defragmenting",
         "path" => path.display().to_string(),

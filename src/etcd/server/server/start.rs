@@ -143,11 +143,11 @@ impl Server {
             0 => crate::info!("etcdserver/quota.go:94", "enabled backend quota with default value",
                 "quota-name" => NAME,
                 "quota-size-bytes" => mvcc::DEFAULT_QUOTA,
-                "quota-size" => crate::size::bytes(mvcc::DEFAULT_QUOTA as u64)),
+                "quota-size" => go::humanize::bytes(mvcc::DEFAULT_QUOTA as u64)),
             ..0 => crate::info!("etcdserver/quota.go:81", "disabled backend quota",
                 "quota-name" => NAME, "quota-size-bytes" => bytes),
             _ => crate::info!("etcdserver/quota.go:117", "enabled backend quota",
-                "quota-name" => NAME, "quota-size-bytes" => bytes, "quota-size" => crate::size::bytes(bytes.unsigned_abs())),
+                "quota-name" => NAME, "quota-size-bytes" => bytes, "quota-size" => go::humanize::bytes(bytes.unsigned_abs())),
         }
     }
 

@@ -242,7 +242,7 @@ impl RaftTransport {
             "rafthttp/http.go:266", "receiving database snapshot",
             "local-member-id" => format!("{:x}", self.shared.identity.member_id),
             "remote-snapshot-sender-id" => from, "incoming-snapshot-index" => index,
-            "incoming-snapshot-message-size-bytes" => size, "incoming-snapshot-message-size" => crate::size::bytes(size),
+            "incoming-snapshot-message-size-bytes" => size, "incoming-snapshot-message-size" => go::humanize::bytes(size),
         );
         let failed = |error: String| {
             metrics::counter(
@@ -278,7 +278,7 @@ impl RaftTransport {
             "rafthttp/http.go:303", "received and saved database snapshot",
             "local-member-id" => format!("{:x}", self.shared.identity.member_id),
             "remote-snapshot-sender-id" => from, "incoming-snapshot-index" => index,
-            "incoming-snapshot-size-bytes" => bytes, "incoming-snapshot-size" => crate::size::bytes(bytes),
+            "incoming-snapshot-size-bytes" => bytes, "incoming-snapshot-size" => go::humanize::bytes(bytes),
             "download-took" => go::duration(started.elapsed()),
         );
         match self.shared.inbox.process(message).await {

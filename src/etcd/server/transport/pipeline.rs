@@ -205,7 +205,7 @@ impl Target {
         let total = head.len() as u64 + db.len();
         crate::info!(
             "rafthttp/snapshot_sender.go:78", "sending database snapshot",
-            "snapshot-index" => index, "remote-peer-id" => to, "bytes" => total, "size" => crate::size::bytes(total),
+            "snapshot-index" => index, "remote-peer-id" => to, "bytes" => total, "size" => go::humanize::bytes(total),
         );
         let labels = [("To", to.as_str())];
         let inflight = metrics::gauge(
@@ -247,7 +247,7 @@ impl Target {
                 self.shared.inbox.report_snapshot(self.id, true);
                 crate::info!(
                     "rafthttp/snapshot_sender.go:131", "sent database snapshot",
-                    "snapshot-index" => index, "remote-peer-id" => to, "bytes" => total, "size" => crate::size::bytes(total),
+                    "snapshot-index" => index, "remote-peer-id" => to, "bytes" => total, "size" => go::humanize::bytes(total),
                 );
                 super::sent_bytes(self.id).add(total);
                 metrics::counter(
@@ -268,7 +268,7 @@ impl Target {
                 crate::warn!(
                     "rafthttp/snapshot_sender.go:95", "failed to send database snapshot",
                     "snapshot-index" => index, "remote-peer-id" => to, "bytes" => total,
-                    "size" => crate::size::bytes(total), "error" => reason,
+                    "size" => go::humanize::bytes(total), "error" => reason,
                 );
                 self.picker.unreachable(&url);
                 self.status.deactivate("sendMsgSnap", "post", &reason);

@@ -190,7 +190,7 @@ impl Walker {
         let mut out = Vec::new();
         for value in input {
             if !value.is_array() {
-                let shown = crate::gofmt::verb_v(&value);
+                let shown = go::fmt::verb_v(&value);
                 return fail(format!(
                     "{shown} is not array or slice and cannot be filtered"
                 ));

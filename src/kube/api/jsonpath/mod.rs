@@ -11,7 +11,6 @@ mod parse;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use parse::unquote;
 use serde_json::Value;
 use thiserror::Error;
 
@@ -79,7 +78,7 @@ impl JsonPath {
     pub fn render_json(&self, value: &Value) -> Result<String, JsonPathError> {
         let mut out = String::new();
         for results in self.find(value)? {
-            out.push_str(&crate::gofmt::json_pretty(&Value::Array(results)));
+            out.push_str(&go::json::pretty(&Value::Array(results)));
         }
         Ok(out)
     }
@@ -92,8 +91,8 @@ pub fn to_text(value: &Value) -> String {
     match value {
         Value::Null => "null".to_owned(),
         Value::String(s) => s.clone(),
-        Value::Array(_) | Value::Object(_) => crate::gofmt::json_compact(value),
-        other => crate::gofmt::print(other),
+        Value::Array(_) | Value::Object(_) => go::json::compact(value),
+        other => go::fmt::verb_v(other),
     }
 }
 

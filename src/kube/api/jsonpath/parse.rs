@@ -227,7 +227,7 @@ impl Action<'_> {
             }
         }
         let text = &self.input[start..self.at];
-        let unquoted = unquote(&text[1..text.len() - 1], end)
+        let unquoted = go::strconv::unescape(&text[1..text.len() - 1], end)
             .ok_or_else(|| JsonPathError(format!("unquote string {text} error invalid syntax")))?;
         self.nodes.push(Node::Text(unquoted));
         Ok(())
@@ -318,42 +318,4 @@ fn slice(text: &str) -> Result<[Param; 3], JsonPathError> {
         }
     }
     Ok(params)
-}
-
-/// Go's escapes inside quotes.
-pub(crate) fn unquote(text: &str, quote: char) -> Option<String> {
-    let mut out = String::new();
-    let mut chars = text.chars();
-    while let Some(c) = chars.next() {
-        if c == quote {
-            return None;
-        }
-        if c != '\\' {
-            out.push(c);
-            continue;
-        }
-        let code = |chars: &mut std::str::Chars<'_>, digits: usize, radix| {
-            let text: String = chars.by_ref().take(digits).collect();
-            (text.len() == digits)
-                .then(|| u32::from_str_radix(&text, radix).ok())
-                .flatten()
-                .and_then(char::from_u32)
-        };
-        out.push(match chars.next()? {
-            'a' => '\u{7}',
-            'b' => '\u{8}',
-            'f' => '\u{c}',
-            'n' => '\n',
-            'r' => '\r',
-            't' => '\t',
-            'v' => '\u{b}',
-            '\\' => '\\',
-            'x' => code(&mut chars, 2, 16)?,
-            'u' => code(&mut chars, 4, 16)?,
-            'U' => code(&mut chars, 8, 16)?,
-            other if other == quote => quote,
-            _ => return None,
-        });
-    }
-    Some(out)
 }

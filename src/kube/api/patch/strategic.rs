@@ -6,8 +6,8 @@
 use serde_json::{Map, Value};
 
 use super::PatchError;
-use crate::gofmt::verb_v;
 use crate::schema::{self, ListRule, Struct, Type};
+use go::fmt::verb_v;
 
 type Fields = Map<String, Value>;
 

@@ -131,50 +131,16 @@ fn number(text: &str, place: &Place) -> Result<u64, String> {
 }
 
 fn plain_number(text: &str) -> Result<u64, String> {
-    match text.parse::<i64>() {
-        Ok(number) => u64::try_from(number)
-            .map_err(|_| format!("negative number ({number}) not allowed: {text}")),
-        Err(_) => {
-            let digits = text.strip_prefix(['-', '+']).unwrap_or(text);
-            let large = !digits.is_empty() && digits.bytes().all(|b| b.is_ascii_digit());
-            let why = if large {
-                "value out of range"
-            } else {
-                "invalid syntax"
-            };
-            Err(format!(
-                "failed to parse int from {text}: strconv.Atoi: parsing {text:?}: {why}"
-            ))
-        }
-    }
+    let number = go::strconv::atoi(text)
+        .map_err(|error| format!("failed to parse int from {text}: {error}"))?;
+    u64::try_from(number).map_err(|_| format!("negative number ({number}) not allowed: {text}"))
 }
 
 /// A duration as Go writes it, e.g. `1h30m`.
 fn every(text: &str) -> Result<(), String> {
-    let wrong = |why: String| Err(format!("failed to parse duration {text}: time: {why}"));
-    let mut rest = text.strip_prefix(['-', '+']).unwrap_or(text);
-    if rest == "0" {
-        return Ok(());
-    }
-    if rest.is_empty() {
-        return wrong(format!("invalid duration {text:?}"));
-    }
-    while !rest.is_empty() {
-        let digits = |c: char| c.is_ascii_digit() || c == '.';
-        let unit = rest.trim_start_matches(digits);
-        let count = &rest[..rest.len() - unit.len()];
-        if count.parse::<f64>().is_err() {
-            return wrong(format!("invalid duration {text:?}"));
-        }
-        let next = unit.find(digits).unwrap_or(unit.len());
-        match &unit[..next] {
-            "" => return wrong(format!("missing unit in duration {text:?}")),
-            "ns" | "us" | "µs" | "μs" | "ms" | "s" | "m" | "h" => {}
-            other => return wrong(format!("unknown unit {other:?} in duration {text:?}")),
-        }
-        rest = &unit[next..];
-    }
-    Ok(())
+    go::parse_duration(text)
+        .map(drop)
+        .map_err(|error| format!("failed to parse duration {text}: {error}"))
 }
 
 #[cfg(test)]

@@ -7,7 +7,6 @@ use std::sync::OnceLock;
 use serde_json::Value;
 
 use super::unified;
-use crate::gofmt::json_compact;
 use crate::object::at;
 
 /// The types, one a line: its name, then its fields as `Name=json:type` (`=json` only if
@@ -93,7 +92,7 @@ fn plain(kind: &str, value: &Value) -> String {
         ("i", Value::Null) => "0".to_string(),
         ("b", Value::Null) => "false".to_string(),
         ("q", Value::Null) => "\"0\"".to_string(),
-        (_, value) => json_compact(value),
+        (_, value) => go::json::compact(value),
     }
 }
 
@@ -136,7 +135,7 @@ fn enclose<'a>(
         empty = false;
         line(deeper, out);
         if open == '{' {
-            out.push_str(&json_compact(&Value::from(name)));
+            out.push_str(&go::json::compact(&Value::from(name)));
             out.push_str(if depth.is_some() { ": " } else { ":" });
         }
         write(kind, value, deeper, out);

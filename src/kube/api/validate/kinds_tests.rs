@@ -35,7 +35,7 @@ fn manifests_get_the_answers_of_kubernetes() {
             continue;
         }
         let (word, text) = line.split_once(' ').expect("a kind and a manifest");
-        let mut value = crate::yaml::parse_one(text).expect(line);
+        let mut value = go::yaml::parse_one(text).expect(line);
         let mut expected = Vec::new();
         while let Some((_, error)) = lines.next_if(|(_, line)| line.starts_with("  ")) {
             expected.push(error.trim_start().to_string());

@@ -56,7 +56,7 @@ fn changed(base: &Value, changes: &Value) -> Value {
 
 #[test]
 fn what_kubernetes_takes_is_taken() {
-    let documents = crate::yaml::parse_documents(include_str!("cases/valid.yaml")).expect("YAML");
+    let documents = go::yaml::parse_documents(include_str!("cases/valid.yaml")).expect("YAML");
     for manifest in &documents {
         let name = text(manifest, "metadata.name");
         assert_eq!(errors(manifest, None), [""; 0], "{name}");
@@ -68,7 +68,7 @@ fn what_kubernetes_takes_is_taken() {
 /// The rows of one file: `base` is valid; with the changes of `set` (to a stored object
 /// with those of `was`) Kubernetes 1.37 says what is in `says`.
 fn check_rows(file: &str) {
-    let documents = crate::yaml::parse_documents(file).expect("YAML");
+    let documents = go::yaml::parse_documents(file).expect("YAML");
     let base = &documents[0]["base"];
     assert_eq!(errors(base, None), [""; 0], "{}", base["kind"]);
     for row in list(&documents[0], "rows") {

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kube_api::gofmt::quote;
+use go::quote;
 use kube_api::object::list;
 use serde_json::{Value, json};
 
@@ -126,7 +126,7 @@ pub fn missing(held: &[Value], wanted: &[Value]) -> Vec<Right> {
 /// Rights as the refusal lists them: a line for each target, sorted.
 pub fn describe(rights: &[Right]) -> String {
     let quoted = |words: &[&str]| {
-        let words: Vec<String> = words.iter().map(|word| quote(word)).collect();
+        let words: Vec<String> = words.iter().map(quote).collect();
         format!("[{}]", words.join(" "))
     };
     let mut objects: BTreeMap<&Target, Vec<&str>> = BTreeMap::new();

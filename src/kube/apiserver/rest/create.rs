@@ -19,7 +19,7 @@ pub fn parse(context: &Context, bytes: &[u8]) -> Result<Value, Failure> {
         }),
         "application/yaml" => {
             let text = String::from_utf8_lossy(bytes);
-            let documents = kube_api::yaml::parse_documents(&text)
+            let documents = go::yaml::parse_documents(&text)
                 .map_err(|e| Failure::bad_request(format!("yaml: {e}")))?;
             Ok(documents.into_iter().next().unwrap_or(Value::Null))
         }

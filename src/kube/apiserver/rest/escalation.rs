@@ -4,7 +4,7 @@
 //!
 //! Source: `pkg/registry/rbac/*/policybased`, `plugin/pkg/admission/certificates` (1.37).
 
-use kube_api::gofmt::quote;
+use go::quote;
 use kube_api::object::{self, list, text};
 use kube_api::resources::{self, Resource};
 use serde_json::{Value, json};
@@ -166,7 +166,7 @@ impl Held {
         if lacking.is_empty() {
             return Ok(());
         }
-        let groups: Vec<String> = context.user.groups.iter().map(|g| quote(g)).collect();
+        let groups: Vec<String> = context.user.groups.iter().map(quote).collect();
         let mut why = format!(
             "user {} (groups=[{}]) is attempting to grant RBAC permissions not currently held:\n{}",
             quote(&context.user.name),

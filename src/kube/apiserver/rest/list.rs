@@ -55,11 +55,8 @@ fn read_token(token: &str) -> Result<Continue, Failure> {
 fn number(context: &Context, name: &str) -> Result<i64, Failure> {
     match context.query.get(name) {
         None => Ok(0),
-        Some(text) => text.parse().map_err(|_| {
-            Failure::bad_request(format!(
-                "strconv.ParseInt: parsing \"{text}\": invalid syntax"
-            ))
-        }),
+        Some(text) => go::strconv::parse_i64(text.as_bytes(), 10)
+            .map_err(|error| Failure::bad_request(error.to_string())),
     }
 }
 
@@ -90,11 +87,7 @@ pub async fn list(context: &Context, resource: &Resource) -> Answer {
     let cache = match version {
         "" => context.app.fresh(resource).await?,
         text => {
-            let wanted: i64 = text.parse().map_err(|_| {
-                Failure::bad_request(format!(
-                    "invalid resource version \"{text}\": strconv.ParseUint: parsing \"{text}\": invalid syntax"
-                ))
-            })?;
+            let wanted: i64 = super::options::resource_version(text)?;
             let cache = context.app.cache(resource);
             if !cache.wait(wanted, Duration::from_secs(3)).await {
                 return Err(too_large(wanted, cache.revision()));

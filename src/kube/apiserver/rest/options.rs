@@ -99,15 +99,24 @@ pub fn deletion(context: &Context, bytes: &[u8]) -> Result<Value, Failure> {
     Ok(options)
 }
 
+/// Parses the `resourceVersion` of a query into an etcd revision.
+pub(super) fn resource_version(text: &str) -> Result<i64, Failure> {
+    go::strconv::parse_uint(text.as_bytes(), 10, 63)
+        .map(u64::cast_signed)
+        .map_err(|error| {
+            Failure::bad_request(format!(
+                "invalid resource version {}: {error}",
+                go::quote(text)
+            ))
+        })
+}
+
 fn from_query(context: &Context) -> Result<Value, Failure> {
     let query = &context.query;
     let mut options = json!({});
     if let Some(seconds) = query.get("gracePeriodSeconds") {
-        let seconds: i64 = seconds.parse().map_err(|_| {
-            Failure::bad_request(format!(
-                "strconv.ParseInt: parsing \"{seconds}\": invalid syntax"
-            ))
-        })?;
+        let seconds: i64 = go::strconv::parse_i64(seconds.as_bytes(), 10)
+            .map_err(|error| Failure::bad_request(error.to_string()))?;
         set(&mut options, "gracePeriodSeconds", json!(seconds));
     }
     if let Some(policy) = query.all("propagationPolicy").first() {

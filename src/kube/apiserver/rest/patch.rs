@@ -38,7 +38,7 @@ pub async fn patch(context: &Context, resource: &Resource, bytes: &[u8]) -> Answ
     let apply = context.content_type == "application/apply-patch+yaml";
     let patch: Value = if apply {
         let text = String::from_utf8_lossy(bytes);
-        kube_api::yaml::parse_documents(&text)
+        go::yaml::parse_documents(&text)
             .map_err(|e| Failure::bad_request(format!("error decoding YAML: {e}")))?
             .into_iter()
             .next()
@@ -58,7 +58,7 @@ pub async fn patch(context: &Context, resource: &Resource, bytes: &[u8]) -> Answ
         // Strategic merge patches can't change what an object is; of others it is refused.
         let strategic = kind == "application/strategic-merge-patch+json";
         let told = if strategic {
-            kube_api::gofmt::verb_v(&patch)
+            go::fmt::verb_v(&patch)
         } else {
             if let Some(why) = another_kind(resource, &patched) {
                 return Err(no_object(&patched.to_string(), &why));

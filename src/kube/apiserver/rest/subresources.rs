@@ -48,7 +48,7 @@ pub async fn scale(
     }
     let patch: Value = if context.content_type == "application/apply-patch+yaml" {
         let text = String::from_utf8_lossy(bytes);
-        kube_api::yaml::parse_documents(&text)
+        go::yaml::parse_documents(&text)
             .map_err(|e| Failure::bad_request(e.to_string()))?
             .into_iter()
             .next()

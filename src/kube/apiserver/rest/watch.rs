@@ -55,11 +55,7 @@ pub async fn watch(context: &Context, resource: &Arc<Resource>) -> Answer {
     let since: i64 = if version.is_empty() {
         0
     } else {
-        version.parse().map_err(|_| {
-            Failure::bad_request(format!(
-                "invalid resource version \"{version}\": strconv.ParseUint: parsing \"{version}\": invalid syntax"
-            ))
-        })?
+        super::options::resource_version(version)?
     };
     if version.is_empty() {
         context.app.fresh(resource).await?;

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use component::flags::Flags;
+use kube_api::flags::Flags;
 use net::tls::{self, ClientAuth, ClientConfig, KeyPair, Roots, ServerConfig, Trust};
 
 use crate::fresh::Fresh;

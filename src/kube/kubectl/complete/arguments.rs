@@ -1,10 +1,10 @@
 //! Arguments of commands: types, `TYPE NAME`, `TYPE/NAME`, Pods, nodes, contexts.
 
 use super::values::{containers, entries, objects};
+use crate::command::Arguments;
 use crate::cx::Cx;
 use crate::mapping;
 use go::completion::{Answer, Directive};
-use kube_api::kubeconfig::Section;
 
 /// What has Pods that can be looked into.
 const WITH_PODS: [&str; 8] = [
@@ -18,76 +18,28 @@ const WITH_PODS: [&str; 8] = [
     "statefulsets",
 ];
 
-/// What can be scaled.
-const SCALABLE: &[&str] = &[
-    "deployment",
-    "replicaset",
-    "replicationcontroller",
-    "statefulset",
-];
-
-/// What can be rolled out.
-const ROLLED_OUT: &[&str] = &["deployment", "daemonset", "statefulset"];
-
 /// What may stand as the next argument of the command, where it begins with `last`.
-pub async fn of(cx: &Cx, last: &str) -> Answer {
-    let names_one =
-        matches!(cx.args(), [_, _, ..]) || cx.args().first().is_some_and(|arg| arg.contains('/'));
-    match cx.command {
-        // They take one object alone.
-        "rollout status" | "set image" if names_one => Answer::of(Vec::new(), Directive::NoFiles),
-        "annotate"
-        | "apply view-last-applied"
-        | "delete"
-        | "describe"
-        | "edit"
-        | "get"
-        | "label"
-        | "patch" => types_and_names(cx, &[], last).await,
-        "rollout history" | "rollout restart" | "rollout status" | "rollout undo" => {
-            types_and_names(cx, ROLLED_OUT, last).await
+pub async fn of(cx: &Cx, arguments: &Arguments, last: &str) -> Answer {
+    let words = match (arguments, cx.args()) {
+        (Arguments::Files, _) | (Arguments::OneOf(_), [_, ..]) => {
+            return Answer::of(Vec::new(), Directive::Default);
         }
-        "rollout pause" | "rollout resume" => types_and_names(cx, &["deployment"], last).await,
-        "scale" | "autoscale" => types_and_names(cx, SCALABLE, last).await,
-        "expose" => {
-            let types = [
-                "pod",
-                "service",
-                "replicationcontroller",
-                "deployment",
-                "replicaset",
-            ];
-            types_and_names(cx, &types, last).await
+        (Arguments::OneObject(_), [first]) if first.contains('/') => Vec::new(),
+        (Arguments::Objects(types), _) | (Arguments::OneObject(types), [] | [_]) => {
+            return types_and_names(cx, types, last).await;
         }
-        "set image" => {
-            let types = [
-                "daemonsets",
-                "deployments",
-                "pods",
-                "cronjobs",
-                "replicasets",
-                "replicationcontrollers",
-                "statefulsets",
-            ];
-            types_and_names(cx, &types, last).await
-        }
-        "taint" => types_and_names(cx, &["node"], last).await,
-        "cordon" | "drain" | "top node" | "uncordon" => names_once(cx, "nodes", last).await,
-        "top pod" => names_once(cx, "pods", last).await,
-        "exec" | "logs" => pods_and_containers(cx, last).await,
-        "config delete-context"
-        | "config rename-context"
-        | "config set-context"
-        | "config use-context" => entry_once(cx, Section::Contexts, last),
-        "config delete-cluster" => entry_once(cx, Section::Clusters, last),
-        "config delete-user" => entry_once(cx, Section::Users, last),
-        "completion" if cx.args().is_empty() => {
-            let shells = ["powershell", "bash", "zsh", "fish"];
-            let shells = shells.iter().filter(|shell| shell.starts_with(last));
-            Answer::words(shells.map(|&shell| shell.into()), Directive::NoFiles)
-        }
-        _ => Answer::of(Vec::new(), Directive::Default),
-    }
+        (Arguments::Name(of), []) => objects(cx, of, last).await,
+        (Arguments::Pod | Arguments::PodAndContainer, []) => return pods(cx, last).await,
+        (Arguments::PodAndContainer, [pod]) => containers(cx, Some(pod), last).await,
+        (Arguments::Entry(section), []) => return entries(cx, *section, last),
+        (Arguments::OneOf(words), []) => words
+            .iter()
+            .filter(|word| word.starts_with(last))
+            .map(|&word| word.to_owned())
+            .collect(),
+        _ => Vec::new(),
+    };
+    Answer::words(words, Directive::NoFiles)
 }
 
 /// `TYPE[,TYPE] NAME…` or `TYPE/NAME…`, of these types only where some are given.
@@ -149,16 +101,6 @@ async fn resource_types(cx: &Cx, last: &str) -> Vec<String> {
         .collect()
 }
 
-/// A Pod, or what has Pods; then one of its containers, where the command takes one.
-async fn pods_and_containers(cx: &Cx, last: &str) -> Answer {
-    let names = match (cx.command, cx.args()) {
-        (_, []) => return pods(cx, last).await,
-        ("logs", [pod]) => containers(cx, Some(pod), last).await,
-        _ => Vec::new(),
-    };
-    Answer::words(names, Directive::NoFiles)
-}
-
 async fn pods(cx: &Cx, last: &str) -> Answer {
     if let Some((of, start)) = last.split_once('/') {
         return Answer::words(slashed(cx, of, start).await, Directive::NoFiles);
@@ -172,21 +114,4 @@ async fn pods(cx: &Cx, last: &str) -> Answer {
     let others = WITH_PODS.iter().filter(|name| name.starts_with(last));
     words.extend(others.map(|name| format!("{name}/")));
     Answer::words(words, directive)
-}
-
-/// The names of one type, for the first argument alone.
-async fn names_once(cx: &Cx, of: &str, last: &str) -> Answer {
-    let names = match cx.args() {
-        [] => objects(cx, of, last).await,
-        _ => Vec::new(),
-    };
-    Answer::words(names, Directive::NoFiles)
-}
-
-/// A name of the kubeconfig, for the first argument alone.
-fn entry_once(cx: &Cx, section: Section, last: &str) -> Answer {
-    match cx.args() {
-        [] => entries(cx, section, last),
-        _ => Answer::of(Vec::new(), Directive::NoFiles),
-    }
 }

@@ -7,26 +7,17 @@
 mod arguments;
 mod values;
 
-use crate::commands::{self, Command};
+use crate::command::Command;
 use crate::cx::Cx;
 use crate::error::{Outcome, fail};
-use crate::flags::{self, Flags};
-use go::completion::{Answer, Candidate, Directive, Wanted};
+use crate::flags::Flags;
+use crate::verbs::KUBECTL;
+use go::completion::{self, Answer, Candidate, Directive, Request};
+use go::pflag::FlagSet;
 use std::time::Duration;
 
 /// How long the server may take to tell what there is.
 const PATIENCE: Duration = Duration::from_secs(5);
-
-/// Flags that a command can't do without.
-const DEMANDED: &[(&str, &[&str])] = &[
-    ("autoscale", &["max"]),
-    ("create clusterrolebinding", &["clusterrole"]),
-    ("create cronjob", &["image", "schedule"]),
-    ("create deployment", &["image"]),
-    ("create service externalname", &["external-name"]),
-    ("run", &["image"]),
-    ("scale", &["replicas"]),
-];
 
 /// Prints what may stand in the place of the last word.
 ///
@@ -44,107 +35,69 @@ pub async fn run(words: &[String], described: bool) -> Outcome {
 }
 
 async fn complete(before: &[String], last: &str) -> Answer {
-    if let Some(at) = commands::first_word(before)
-        && before[at] == "help"
+    let (command, rest) = KUBECTL.find(before);
+    if command.is_root()
+        && let Some(at) = command.first_argument(before)
     {
-        return topics(&before[at + 1..], last);
+        return match before[at].as_str() {
+            "help" => topics(&before[at + 1..], last),
+            _ => completion::unknown_command(before),
+        };
     }
-    let (command, mut rest) = commands::walk(before);
-    if command.is_none() && commands::first_word(&rest).is_some() {
-        let words = before.join(" ");
-        return Answer::failed(format!("unable to find a command for arguments: [{words}]"));
-    }
-    let (path, specs) = command.map_or(("", ""), |command| (command.path, command.flags));
-    let wanted = go::completion::wanted(
-        &rest,
-        last,
-        |name| flags::by_name(specs, name),
-        |letter| flags::by_letter(specs, letter),
-    );
-    if let Wanted::Value { apart: true, .. } = wanted {
-        rest.pop();
-    }
-    let flags = match Flags::parse(specs, &rest) {
-        Ok(flags) => flags,
-        Err(error) => {
-            let words = rest.join(" ");
-            let what = "Error while parsing flags from args";
-            return Answer::failed(format!("{what} [{words}]: {error}"));
+    let mut flags = command.flag_set();
+    match completion::request(command.name(), &mut flags, &rest, last) {
+        Request::Answered(answer) => answer,
+        Request::Value { flag, typed } => {
+            values::of(&Cx::new(command.path, Flags::new(flags)), flag, typed).await
         }
-    };
-    let closed = rest.iter().any(|word| word == "--");
-    match wanted {
-        Wanted::UnknownFlag(name) => {
-            let name_of_command = path.rsplit(' ').next().filter(|name| !name.is_empty());
-            Answer::failed(format!(
-                "Subcommand '{}' does not support flag '{name}'",
-                name_of_command.unwrap_or("kubectl")
-            ))
-        }
-        _ if flags.bool("help") => Answer::of(Vec::new(), Directive::NoFiles),
-        Wanted::Value { flag, typed, .. } => values::of(&Cx::new(path, flags), flag, typed).await,
-        Wanted::Word if last.starts_with('-') && !closed => {
-            let mut words = demanded(path, &flags, last);
-            if words.is_empty() {
-                words = flags.offered(path.is_empty(), last);
-            }
-            Answer::words(words, Directive::NoFiles)
-        }
-        Wanted::Word => word(command, flags, last).await,
+        Request::Word => word(command, flags, last).await,
     }
 }
 
-/// A command's name, or its argument.
-async fn word(command: Option<&'static Command>, flags: Flags, last: &str) -> Answer {
-    let path = command.map_or("", |command| command.path);
-    let demanded = demanded(path, &flags, last);
-    let is_first = flags.args.is_empty() && !flags.own_given();
-    let is_group = commands::children(path).next().is_some();
-    let mut answer = match is_group {
-        true if is_first => Answer::of(children(path, last), Directive::NoFiles),
-        true => Answer::of(Vec::new(), Directive::Default),
-        false => arguments::of(&Cx::new(path, flags), last).await,
+/// Completes a subcommand or an argument.
+async fn word(command: &Command, flags: FlagSet, last: &str) -> Answer {
+    let required = completion::required_flags(&flags, last);
+    let has_own_flag = command
+        .flags
+        .concat()
+        .iter()
+        .any(|flag| flags.changed(flag.name));
+    let mut answer = if command.listed().next().is_some() && flags.args.is_empty() && !has_own_flag
+    {
+        Answer::of(children(command, last), Directive::NoFiles)
+    } else {
+        arguments::of(
+            &Cx::new(command.path, Flags::new(flags)),
+            &command.arguments,
+            last,
+        )
+        .await
     };
-    let demanded = demanded.into_iter().map(|word| (word, ""));
-    answer.candidates.splice(0..0, demanded);
+    answer.candidates.splice(0..0, required);
     answer
 }
 
-fn children(path: &str, start: &str) -> Vec<Candidate> {
-    let help = ("help", "Help about any command");
-    let mut children: Vec<(&str, &'static str)> = commands::children(path)
-        .map(|(name, command)| (name, command.about))
-        .chain(path.is_empty().then_some(help))
+fn children(parent: &Command, start: &str) -> Vec<Candidate> {
+    let mut children: Vec<Candidate> = parent
+        .listed()
+        .map(|child| (child.name(), child.about))
+        .chain(
+            parent
+                .is_root()
+                .then_some(("help", "Help about any command")),
+        )
+        .filter(|(name, _)| name.starts_with(start))
+        .map(|(name, about)| (name.to_owned(), about))
         .collect();
     children.sort_unstable();
     children
-        .into_iter()
-        .filter(|(name, _)| name.starts_with(start))
-        .map(|(name, about)| (name.to_owned(), about))
-        .collect()
 }
 
-/// Commands below those that `help` names already.
+/// Completes `kubectl help WORDS`.
 fn topics(words: &[String], start: &str) -> Answer {
-    let candidates = match commands::walk(words) {
-        (command, rest) if rest.is_empty() => {
-            children(command.map_or("", |command| command.path), start)
-        }
+    let candidates = match KUBECTL.find(words) {
+        (command, rest) if rest.is_empty() => children(command, start),
         _ => Vec::new(),
     };
     Answer::of(candidates, Directive::NoFiles)
-}
-
-/// Demanded flags that are not there yet.
-fn demanded(path: &str, flags: &Flags, start: &str) -> Vec<String> {
-    let names = DEMANDED
-        .iter()
-        .find(|(command, _)| *command == path)
-        .map_or(&[][..], |(_, names)| names);
-    names
-        .iter()
-        .filter(|name| !flags.given(name))
-        .map(|name| format!("--{name}"))
-        .filter(|word| word.starts_with(start))
-        .collect()
 }

@@ -87,7 +87,7 @@ impl Columns {
                 .find(object)?
                 .iter()
                 .flatten()
-                .map(kube_api::gofmt::verb_v)
+                .map(go::fmt::verb_v)
                 .collect();
             out.push_str(if values.is_empty() { "<none>" } else { "" });
             out.push_str(&values.join(","));

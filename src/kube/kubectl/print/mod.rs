@@ -8,7 +8,7 @@ pub mod tabwriter;
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
 use crate::mapping::Res;
-use kube_api::gotemplate::Template;
+use go::template::Template;
 use kube_api::jsonpath::JsonPath;
 use serde_json::{Value, json};
 use std::sync::Once;
@@ -61,7 +61,7 @@ fn template_of(text: String) -> Outcome<Format> {
 fn unsuitable(output: &str, get: bool) -> Error {
     Error::Message(format!(
         "unable to match a printer suitable for the output format {}, allowed formats are: {}",
-        kube_api::gofmt::quote(output),
+        go::quote(output),
         if get { GET } else { GENERAL }
     ))
 }
@@ -162,8 +162,8 @@ impl Format {
             {
                 kube_api::typed::json_pretty(&self.shown(cx, object))
             }
-            Self::Json => kube_api::gofmt::json_pretty(&self.shown(cx, object)),
-            Self::Yaml => kube_api::yaml::to_string(&self.shown(cx, object)),
+            Self::Json => go::json::pretty(&self.shown(cx, object)),
+            Self::Yaml => go::yaml::to_string(&self.shown(cx, object)),
             Self::Name => names(object),
             Self::JsonPath(path, text) => path
                 .render(object)
@@ -181,13 +181,10 @@ impl Format {
                         // As Google's: what helps goes where the result would have gone.
                         crate::cx::put(&format!(
                             "{out}Error executing template: {e}. Printing more information for debugging the template:\n\ttemplate was:\n\t\t{text}\n\traw data was:\n\t\t{}\n\tobject given to template engine was:\n\t\t{}\n\n",
-                            kube_api::gofmt::json_compact(object),
-                            kube_api::gofmt::verb_v(object)
+                            go::json::compact(object),
+                            go::fmt::verb_v(object)
                         ))?;
-                        return fail(format!(
-                            "error executing template {}: {e}",
-                            kube_api::gofmt::quote(text)
-                        ));
+                        return fail(format!("error executing template {}: {e}", go::quote(text)));
                     }
                 }
             }
@@ -230,8 +227,8 @@ fn strip_managed_fields(object: &mut Value) {
 fn template_error(text: &str, why: &str, object: &Value) -> Error {
     Error::Message(format!(
         "error executing jsonpath {}: Error executing template: {why}. Printing more information for debugging the template:\n\ttemplate was:\n\t\t{text}\n\tobject given to jsonpath engine was:\n\t\t{}\n\n\n",
-        kube_api::gofmt::quote(text),
-        kube_api::gofmt::go_syntax(object)
+        go::quote(text),
+        go::fmt::go_syntax(object)
     ))
 }
 
@@ -339,7 +336,7 @@ fn deprecated(place: &str, what: &str, better: &str) {
     SAID.call_once(|| {
         eprintln!(
             "{} --dry-run{what} is deprecated{} and can be replaced with --dry-run={better}.",
-            klog('W', place),
+            go::klog::header('W', place),
             if what.is_empty() {
                 ""
             } else {
@@ -379,16 +376,6 @@ pub fn dry_run(cx: &Cx) -> Outcome<DryRun> {
             "Invalid dry-run value ({other}). Must be \"none\", \"server\", or \"client\"."
         )),
     }
-}
-
-/// `W1121 10:30:00.000000   12345 helpers.go:702]`, as Google's log lines begin.
-pub fn klog(severity: char, place: &str) -> String {
-    let now = jiff::Zoned::now();
-    format!(
-        "{severity}{} {:>7} {place}]",
-        now.strftime("%m%d %H:%M:%S%.6f"),
-        std::process::id()
-    )
 }
 
 /// Adds `dryRun=All` for a server-side dry run.

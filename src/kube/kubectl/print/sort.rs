@@ -22,7 +22,7 @@ pub fn sort_by<T>(things: &mut [T], expression: &str, object: impl Fn(&T) -> &Va
         let shown = relaxed(expression)?;
         return Err(Error::Message(format!(
             "couldn't find any field with path {} in the list of objects",
-            kube_api::gofmt::quote(&shown)
+            go::quote(&shown)
         )));
     }
     keys.sort_by(|(_, a), (_, b)| match (a, b) {

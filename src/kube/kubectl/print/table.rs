@@ -112,7 +112,7 @@ fn line(columns: &[Value], shown: &[usize], row: &Value, options: &Options, even
 /// A cell on one line: what follows a line break is cut, control characters are
 /// made harmless.
 fn cell_text(value: &Value) -> String {
-    let text = kube_api::gofmt::verb_v(value);
+    let text = go::fmt::verb_v(value);
     let text = match text.find(['\n', '\r', '\u{c}']) {
         Some(at) => format!("{}...", &text[..at]),
         None => text,

@@ -2,20 +2,74 @@
 //!
 //! Reference: `kubectl/pkg/cmd/auth` of Kubernetes 1.32.
 
+use crate::command::{Action, Command};
 use crate::cx::{Cx, put, say};
 use crate::discovery;
 use crate::error::{Error, Outcome, fail};
+use crate::flags;
 use crate::mapping;
 use crate::print::tabwriter::TABLE;
 use crate::print::{Format, tabwriter};
+use go::pflag::{Flag, Kind};
 use kube_api::object::{flag, list, text};
 use serde_json::{Value, json};
+
+#[rustfmt::skip]
+pub static AUTH: Command = Command {
+    path: "auth",
+    about: "Inspect authorization",
+    examples: &[
+        ("List your permissions in the current namespace", "auth can-i --list"),
+    ],
+    children: &[
+        &CAN_I,
+        &WHOAMI,
+        &Command::unsupported("auth reconcile", "use 'kubectl apply -f FILE' for roles and bindings"),
+    ],
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static CAN_I: Command = Command {
+    path: "auth can-i",
+    about: "Check whether an action is allowed",
+    usage: "VERB [TYPE | TYPE/NAME | NONRESOURCEURL]",
+    flags: &[&[
+        flags::NO_HEADERS,
+        Flag::new("all-namespaces", Kind::Bool, "false", "Check the action across all namespaces.").short('A'),
+        Flag::new("list", Kind::Bool, "false", "List all actions allowed in the namespace."),
+        Flag::new("quiet", Kind::Bool, "false", "Print nothing; the exit status is the answer.").short('q'),
+        Flag::new("subresource", Kind::Text, "", "The subresource to check, e.g. log or scale."),
+    ]],
+    examples: &[
+        ("Check whether you can create Pods", "auth can-i create pods"),
+        ("Check whether a service account can read Secrets in kube-system", "auth can-i get secrets -n kube-system --as=system:serviceaccount:default:robot"),
+        ("List another user's permissions", "auth can-i --list --as=jane"),
+    ],
+    action: Action::Run(|cx| Box::pin(can_i(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static WHOAMI: Command = Command {
+    path: "auth whoami",
+    about: "Experimental: Check self subject attributes",
+    flags: &[&[
+        flags::ALLOW_MISSING_TEMPLATE_KEYS, flags::OUTPUT, flags::SHOW_MANAGED_FIELDS,
+        flags::TEMPLATE,
+    ]],
+    examples: &[
+        ("Show who you are authenticated as", "auth whoami"),
+    ],
+    action: Action::Run(|cx| Box::pin(whoami(cx))),
+    ..Command::EMPTY
+};
 
 /// Runs `auth can-i`.
 ///
 /// # Errors
 /// The command line's, the server's; exit status 1 without words for "no".
-pub async fn can_i(cx: &Cx) -> Outcome {
+async fn can_i(cx: &Cx) -> Outcome {
     if cx.bool("list") {
         return rules(cx).await;
     }
@@ -253,7 +307,7 @@ fn rule_rows(answer: &Value) -> Vec<Row> {
 ///
 /// # Errors
 /// The server's.
-pub async fn whoami(cx: &Cx) -> Outcome {
+async fn whoami(cx: &Cx) -> Outcome {
     let review = json!({"apiVersion": "authentication.k8s.io/v1", "kind": "SelfSubjectReview", "metadata": {"creationTimestamp": null}});
     let mut answer = cx
         .client()?

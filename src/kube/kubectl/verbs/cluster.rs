@@ -1,29 +1,84 @@
-//! `kubectl api-resources`, `api-versions`, `cluster-info`, `events`, `top`,
-//! `options`, `certificate`.
+//! `kubectl api-resources`, `api-versions`, `cluster-info` and `options`.
 //!
 //! Reference: the packages of these names in `kubectl/pkg/cmd` of Kubernetes
 //! 1.32.
 
-use super::describe::since;
+use crate::command::{Action, Command};
 use crate::cx::{Cx, put, say};
 use crate::discovery;
-use crate::error::{Error, Outcome, fail};
-use crate::flags::usage;
+use crate::error::{Outcome, fail};
+use crate::flags;
 use crate::mapping;
-use crate::print::tabwriter::{LIST, TABLE};
-use crate::print::{Format, Results};
+use crate::print::tabwriter::LIST;
+use go::pflag::{Flag, Kind};
 use kube_api::object::{list, text};
 use kube_api::request::Target;
-use kube_api::resources;
 use owo_colors::Style;
-use serde_json::{Value, json};
+use serde_json::Value;
 use std::io::IsTerminal as _;
+
+#[rustfmt::skip]
+pub static API_RESOURCES: Command = Command {
+    path: "api-resources",
+    about: "Print the supported API resources on the server",
+    usage: "[flags]",
+    flags: &[&[
+        flags::NO_HEADERS,
+        Flag::new("api-group", Kind::Text, "", "Only show resources in this API group. Use '' for the core group."),
+        Flag::new("cached", Kind::Bool, "false", flags::NO_EFFECT),
+        Flag::new("categories", Kind::List, "", "Only show resources in this category, e.g. all."),
+        Flag::new("namespaced", Kind::Bool, "true", "Only show namespaced resources or, if false, cluster-scoped ones."),
+        Flag::new("output", Kind::Text, "", "Output format: name or wide.").short('o'),
+        Flag::new("sort-by", Kind::Text, "", "Sort the list by name or kind."),
+        Flag::new("verbs", Kind::List, "", "Only show resources that support all of these comma-separated verbs."),
+    ]],
+    examples: &[
+        ("List the namespaced resources and their verbs", "api-resources --namespaced=true -o wide"),
+        ("List the resources in one API group", "api-resources --api-group=rbac.authorization.k8s.io"),
+    ],
+    action: Action::Run(|cx| Box::pin(api_resources(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static API_VERSIONS: Command = Command {
+    path: "api-versions",
+    about: "Print the supported API versions on the server, in the form of \"group/version\"",
+    examples: &[
+        ("List the API groups and versions that the server supports", "api-versions"),
+    ],
+    action: Action::Run(|cx| Box::pin(api_versions(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static CLUSTER_INFO: Command = Command {
+    path: "cluster-info",
+    about: "Display cluster information",
+    usage: "[flags]",
+    examples: &[
+        ("Show the API server's address", "cluster-info"),
+    ],
+    children: &[
+        &Command::unsupported("cluster-info dump", "use 'kubectl get' and 'kubectl logs' instead"),
+    ],
+    action: Action::Run(|cx| Box::pin(cluster_info(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static OPTIONS: Command = Command {
+    path: "options",
+    about: "Print the list of flags inherited by all commands",
+    action: Action::Local(|_| options()),
+    ..Command::EMPTY
+};
 
 /// Runs `api-resources`.
 ///
 /// # Errors
 /// The command line's, the server's.
-pub async fn api_resources(cx: &Cx) -> Outcome {
+async fn api_resources(cx: &Cx) -> Outcome {
     let output = cx.text("output");
     if !matches!(output, "" | "wide" | "name") {
         return fail(format!("--output {output} is not available"));
@@ -90,7 +145,7 @@ pub async fn api_resources(cx: &Cx) -> Outcome {
 ///
 /// # Errors
 /// The server's.
-pub async fn api_versions(cx: &Cx) -> Outcome {
+async fn api_versions(cx: &Cx) -> Outcome {
     let words = "couldn't get available api versions from server:";
     let known = discovery::ask(cx, 1).await;
     known.map_err(|e| e.behind(words))?;
@@ -118,7 +173,7 @@ const MORE_HELP: &str =
 ///
 /// # Errors
 /// The server's.
-pub async fn cluster_info(cx: &Cx) -> Outcome {
+async fn cluster_info(cx: &Cx) -> Outcome {
     if cx.args().first().is_some_and(|a| a == "dump") {
         return fail(
             "'kubectl cluster-info dump' is not supported by this kubectl: use 'kubectl get' and 'kubectl logs'",
@@ -177,239 +232,13 @@ pub async fn cluster_info(cx: &Cx) -> Outcome {
     say(MORE_HELP)
 }
 
-/// Runs `events`.
-///
-/// # Errors
-/// The command line's, the server's.
-pub async fn events(cx: &Cx) -> Outcome {
-    let everywhere = cx.bool("all-namespaces");
-    let namespace = cx.namespace()?;
-    let mut selector = String::new();
-    let target = cx.text("for");
-    if !target.is_empty() {
-        let Some((kind, name)) = target.split_once('/') else {
-            return fail("--for must be in resource/name form");
-        };
-        let res = mapping::by_name(cx, kind).await?;
-        selector = format!(
-            "involvedObject.kind={},involvedObject.name={name}",
-            res.kind
-        );
-    }
-    let types = cx.flags.list("types");
-    for kind in &types {
-        if !kind.eq_ignore_ascii_case("normal") && !kind.eq_ignore_ascii_case("warning") {
-            return fail("valid --types are Normal or Warning");
-        }
-    }
-    let path = if everywhere {
-        "/api/v1/events".to_owned()
-    } else {
-        format!("/api/v1/namespaces/{namespace}/events")
-    };
-    let answer = cx
-        .client()?
-        .get(
-            &Target::new(path.as_str())
-                .with_some("fieldSelector", &selector)
-                .with("limit", "500")
-                .finish(),
-        )
-        .await?;
-    let wanted = |e: &&Value| {
-        types.is_empty()
-            || types
-                .iter()
-                .any(|t| t.eq_ignore_ascii_case(text(e, "type")))
-    };
-    let mut all: Vec<Value> = list(&answer, "items")
-        .iter()
-        .filter(wanted)
-        .cloned()
-        .collect();
-    all.sort_by(|a, b| last_seen(a).cmp(last_seen(b)));
-    let format = Format::from_flags(cx, false)?;
-    if all.is_empty() && !cx.bool("watch") {
-        if everywhere {
-            eprintln!("No events found.");
-        } else {
-            eprintln!("No events found in {namespace} namespace.");
-        }
-        return Ok(());
-    }
-    if !matches!(format, Format::Plain) {
-        let items: Vec<Value> = all.into_iter().map(with_kind).collect();
-        let whole =
-            json!({"apiVersion": "v1", "items": items, "kind": "EventList", "metadata": {}});
-        return put(&format.render(cx, &whole)?);
-    }
-    let mut rows = String::new();
-    if !cx.bool("no-headers") {
-        rows.push_str(if everywhere { "NAMESPACE\t" } else { "" });
-        rows.push_str("LAST SEEN\tTYPE\tREASON\tOBJECT\tMESSAGE\n");
-    }
-    for event in &all {
-        rows.push_str(&event_row(event, everywhere));
-    }
-    put(&TABLE.format(&rows))?;
-    if !cx.bool("watch") {
-        return Ok(());
-    }
-    let path = Target::new(path)
-        .with_some("fieldSelector", &selector)
-        .with("resourceVersion", text(&answer, "metadata.resourceVersion"))
-        .with("watch", "true")
-        .finish();
-    let mut stream = cx.client()?.stream(&path, "application/json").await?;
-    while let Some(event) = stream.event().await? {
-        if matches!(text(&event, "type"), "ADDED" | "MODIFIED") && wanted(&&event["object"]) {
-            put(&TABLE.format(&event_row(&event["object"], everywhere)))?;
-        }
-    }
-    Ok(())
-}
-
-fn with_kind(mut event: Value) -> Value {
-    event["apiVersion"] = Value::from("v1");
-    event["kind"] = Value::from("Event");
-    event
-}
-
-fn last_seen(event: &Value) -> &str {
-    let series = text(event, "series.lastObservedTime");
-    let last = text(event, "lastTimestamp");
-    if !series.is_empty() {
-        series
-    } else if !last.is_empty() {
-        last
-    } else {
-        text(event, "eventTime")
-    }
-}
-
-fn event_row(event: &Value, everywhere: bool) -> String {
-    let space = if everywhere {
-        format!("{}\t", kube_api::object::namespace(event))
-    } else {
-        String::new()
-    };
-    let count = event["count"].as_i64().unwrap_or(0);
-    let seen = if event["series"].is_object() || count > 1 {
-        super::describe::interval(event)
-    } else {
-        since(last_seen(event))
-    };
-    format!(
-        "{space}{seen}\t{}\t{}\t{}/{}\t{}\n",
-        text(event, "type"),
-        text(event, "reason"),
-        text(event, "involvedObject.kind"),
-        text(event, "involvedObject.name"),
-        text(event, "message").trim()
-    )
-}
-
-/// Runs `top`: the server here has no metrics, and kubectl says so.
-///
-/// # Errors
-/// Always, unless the server serves metrics, which is not supported either.
-pub async fn top(cx: &Cx) -> Outcome {
-    if cx.args().len() > 1 {
-        let kind = cx.command.trim_start_matches("top ");
-        return usage(cx.command, format!("{kind} [NAME | -l label]"));
-    }
-    if !matches!(cx.text("sort-by"), "" | "cpu" | "memory") {
-        return fail("--sort-by accepts only cpu or memory");
-    }
-    if !cx.args().is_empty() && !cx.text("selector").is_empty() {
-        return fail("only one of NAME or selector can be provided");
-    }
-    let groups = cx.client()?.get("/apis").await?;
-    let served = list(&groups, "groups")
-        .iter()
-        .any(|g| text(g, "name") == "metrics.k8s.io");
-    fail(if served {
-        "'kubectl top' is not supported by this kubectl, although the server has metrics"
-    } else {
-        "Metrics API not available"
-    })
-}
-
 /// Runs `options`.
 ///
 /// # Errors
 /// Standard output cannot be written.
-pub fn options() -> Outcome {
+fn options() -> Outcome {
     put(&format!(
         "The following options can be passed to any command:\n\n{}",
-        crate::commands::help::globals()
+        crate::command::help::globals()
     ))
-}
-
-/// Runs `certificate approve` and `certificate deny`.
-///
-/// # Errors
-/// The command line's, the server's.
-pub async fn certificate(cx: &Cx) -> Outcome {
-    let approve = cx.command == "certificate approve";
-    let names: Vec<String> = if cx.args().is_empty() {
-        crate::source::from_files(cx)
-            .await?
-            .into_iter()
-            .map(|i| i.name)
-            .collect()
-    } else {
-        cx.args().to_vec()
-    };
-    if names.is_empty() {
-        return fail("one or more CSRs must be specified as <name> or -f <filename>");
-    }
-    let res = &resources::CERTIFICATE_SIGNING_REQUESTS;
-    let results = Results::new(cx)?;
-    let (kind, reason, message, happened) = if approve {
-        (
-            "Approved",
-            "KubectlApprove",
-            "This CSR was approved by kubectl certificate approve.",
-            "approved",
-        )
-    } else {
-        (
-            "Denied",
-            "KubectlDeny",
-            "This CSR was denied by kubectl certificate deny.",
-            "denied",
-        )
-    };
-    discovery::ensure(cx, 4).await?;
-    let mut errors = Vec::new();
-    for name in names {
-        let name = name.strip_prefix("csr/").unwrap_or(&name).to_owned();
-        let done = async {
-            let mut csr = cx.client()?.get(&res.path("", &name)).await?;
-            if list(&csr, "status.conditions")
-                .iter()
-                .any(|c| text(c, "type") == kind)
-                && !cx.bool("force")
-            {
-                return Ok(csr);
-            }
-            let now = kube_api::time::rfc3339(crate::cx::now());
-            let condition = json!({"type": kind, "status": "True", "reason": reason, "message": message, "lastUpdateTime": now});
-            if !csr["status"]["conditions"].is_array() {
-                csr["status"]["conditions"] = json!([]);
-            }
-            if let Some(conditions) = csr["status"]["conditions"].as_array_mut() {
-                conditions.push(condition);
-            }
-            cx.client()?
-                .put(&format!("{}/approval", res.path("", &name)), &csr)
-                .await
-        };
-        match done.await {
-            Ok(csr) => results.print(res, &csr, happened)?,
-            Err(e) => errors.push(e),
-        }
-    }
-    Error::collect(errors)
 }

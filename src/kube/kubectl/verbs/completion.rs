@@ -2,21 +2,32 @@
 //!
 //! Reference: `kubectl/pkg/cmd/completion/completion.go` of Kubernetes 1.32.
 
+use crate::command::{Action, Arguments, Command};
 use crate::cx::{Cx, put};
 use crate::error::Outcome;
 use crate::flags::usage;
+
+#[rustfmt::skip]
+pub static COMPLETION: Command = Command {
+    path: "completion",
+    about: "Output shell completion code for the specified shell (bash, zsh, fish, or powershell)",
+    usage: "SHELL",
+    arguments: Arguments::OneOf(&["powershell", "bash", "zsh", "fish"]),
+    action: Action::Local(run),
+    ..Command::EMPTY
+};
 
 /// Runs `kubectl completion SHELL`.
 ///
 /// # Errors
 /// No shell, more than one, or one that has no script.
-pub fn run(cx: &Cx) -> Outcome {
+fn run(cx: &Cx) -> Outcome {
     match cx.args() {
         [] => usage("completion", "Shell not specified."),
         [shell] => match go::completion::script(shell, "kubectl", true) {
             Some(script) => put(&script),
             None => {
-                let shell = kube_api::gofmt::quote(shell);
+                let shell = go::quote(shell);
                 usage("completion", format!("Unsupported shell type {shell}."))
             }
         },

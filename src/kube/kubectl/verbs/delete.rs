@@ -3,14 +3,41 @@
 //! Reference: `kubectl/pkg/cmd/delete/delete.go` of Kubernetes 1.32.
 
 use super::until;
+use crate::command::{Action, Arguments, Command};
 use crate::cx::{Cx, say};
 use crate::error::{Error, Outcome, fail};
+use crate::flags;
 use crate::print::{DryRun, dry_run, with_dry_run};
 use crate::source::{self, Item, Wanted};
+use go::pflag::{Flag, Kind};
 use http::Method;
 use kube_api::request::Target;
 use serde_json::{Value, json};
 use std::time::Duration;
+
+#[rustfmt::skip]
+pub static DELETE: Command = Command {
+    path: "delete",
+    about: "Delete resources by file names, stdin, resources and names, or by resources and label selector",
+    usage: "([-f FILENAME] | [-k DIRECTORY] | TYPE [(NAME | -l label | --all)])",
+    flags: &[flags::FILES, &[
+        flags::ALL, flags::ALL_NAMESPACES, flags::CASCADE, flags::DRY_RUN, flags::FIELD_SELECTOR,
+        flags::FORCE, flags::GRACE_PERIOD, flags::IGNORE_NOT_FOUND, flags::RAW, flags::SELECTOR,
+        flags::TIMEOUT, flags::WAIT.default("true"),
+        Flag::new("interactive", Kind::Bool, "false", "Ask for confirmation before deleting.").short('i'),
+        Flag::new("now", Kind::Bool, "false", "Use a grace period of one second."),
+        Flag::new("output", Kind::Text, "", "Use 'name' to print only the type and name.").short('o'),
+    ]],
+    examples: &[
+        ("Delete Pods by name", "delete pod web cart"),
+        ("Delete the objects in a file", "delete -f web.yaml"),
+        ("Delete all Pods with a label", "delete pods -l app=web"),
+        ("Delete a Pod immediately, without waiting for the node", "delete pod web --force --grace-period=0"),
+    ],
+    arguments: Arguments::Objects(&[]),
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
 
 /// How objects are deleted.
 #[derive(Debug, Clone)]
@@ -71,7 +98,7 @@ pub fn cascade(cx: &Cx) -> Outcome<&'static str> {
 ///
 /// # Errors
 /// The command line's, the server's.
-pub async fn run(cx: &Cx) -> Outcome {
+async fn run(cx: &Cx) -> Outcome {
     if !cx.text("raw").is_empty() {
         let body = cx
             .client()?

@@ -2,12 +2,34 @@
 //!
 //! Reference: `kubectl/pkg/cmd/diff/diff.go` of Kubernetes 1.32.
 
+use crate::command::{Action, Command};
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
+use crate::flags;
 use crate::print::DryRun;
 use crate::source;
+use go::pflag::{Flag, Kind};
 use serde_json::Value;
 use std::path::Path;
+
+#[rustfmt::skip]
+pub static DIFF: Command = Command {
+    path: "diff",
+    about: "Diff the live version against a would-be applied version",
+    usage: "-f FILENAME",
+    flags: &[flags::FILES, &[
+        flags::FIELD_MANAGER, flags::FORCE_CONFLICTS, flags::SELECTOR, flags::SERVER_SIDE,
+        flags::SHOW_MANAGED_FIELDS,
+        Flag::new("concurrency", Kind::Int, "1", flags::NO_EFFECT),
+        Flag::new("prune", Kind::Bool, "false", flags::NO_EFFECT),
+        Flag::new("prune-allowlist", Kind::Array, "", flags::NO_EFFECT),
+    ]],
+    examples: &[
+        ("Show what 'kubectl apply' would change", "diff -f web.yaml"),
+    ],
+    action: Action::Run(|cx| Box::pin(async { run(cx).await.map_err(worse) })),
+    ..Command::EMPTY
+};
 
 /// Runs `kubectl diff`: exit status 0 without differences, 1 with, more for
 /// failures.
@@ -96,6 +118,6 @@ fn write(directory: &Path, name: &str, object: &Value) -> Outcome {
         data.values_mut()
             .for_each(|value| *value = Value::from("***"));
     }
-    std::fs::write(directory.join(name), kube_api::yaml::to_string(&object))?;
+    std::fs::write(directory.join(name), go::yaml::to_string(&object))?;
     Ok(())
 }

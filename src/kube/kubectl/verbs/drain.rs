@@ -131,7 +131,7 @@ pub async fn node(cx: &Cx, node: &Item, dry_run: DryRun) -> Outcome {
     if !left.is_empty() {
         eprintln!(
             "There are pending pods in node {} when an error occurred: {e}",
-            kube_api::gofmt::quote(&node.name)
+            go::quote(&node.name)
         );
         for pod in left {
             eprintln!("pod/{}", name(&pod));

@@ -4,17 +4,39 @@
 
 use super::LAST_APPLIED;
 use crate::client::{MERGE_PATCH, STRATEGIC_PATCH};
+use crate::command::{Action, Arguments, Command};
 use crate::cx::Cx;
 use crate::discovery;
 use crate::error::{Error, Outcome, fail};
+use crate::flags;
 use crate::print::Results;
 use crate::record::record;
 use crate::source::{self, Item, Wanted};
+use go::pflag::{Flag, Kind};
 use kube_api::object::{list, text};
 use kube_api::request::Target;
 use serde_json::{Value, json};
 use std::io::Write as _;
 use std::path::PathBuf;
+
+#[rustfmt::skip]
+pub static EDIT: Command = Command {
+    path: "edit",
+    about: "Edit a resource on the server",
+    usage: "(RESOURCE/NAME | -f FILENAME)",
+    flags: &[flags::PRINTING, flags::FILES, &[
+        flags::FIELD_MANAGER.default("kubectl-edit"), flags::RECORD, flags::SAVE_CONFIG,
+        flags::SUBRESOURCE, flags::VALIDATE, flags::WINDOWS_LINE_ENDINGS,
+        Flag::new("output-patch", Kind::Bool, "false", "Print the patch that is sent to the server."),
+    ]],
+    examples: &[
+        ("Edit a Deployment", "edit deployment web"),
+        ("Edit a Service (prefix the command with EDITOR=nano to choose the editor)", "edit service/web -n shop"),
+    ],
+    arguments: Arguments::Objects(&[]),
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
 
 const HEAD: &str = "# Please edit the object below. Lines beginning with a '#' will be ignored,\n# and an empty file will abort the edit. If an error occurs while saving this file will be\n# reopened with the relevant failures.\n#\n";
 
@@ -22,7 +44,7 @@ const HEAD: &str = "# Please edit the object below. Lines beginning with a '#' w
 ///
 /// # Errors
 /// The command line's, the server's, the editor's.
-pub async fn run(cx: &Cx) -> Outcome {
+async fn run(cx: &Cx) -> Outcome {
     let results = Results::new(cx)?;
     let items = chosen(cx).await?;
     if items.is_empty() {
@@ -72,7 +94,7 @@ fn shown(item: &Item) -> Value {
 
 async fn one(cx: &Cx, item: &Item, results: &Results<'_>) -> Outcome {
     let original = shown(item);
-    let body = kube_api::yaml::to_string(&original);
+    let body = go::yaml::to_string(&original);
     let mut content = format!("{HEAD}{body}");
     let mut reasons: Vec<String> = Vec::new();
     let mut last: Option<String> = None;
@@ -194,7 +216,7 @@ fn head_with(item: &Item, e: &Error, reasons: &[String]) -> String {
 }
 
 async fn save(cx: &Cx, item: &Item, original: &Value, edited: &str) -> Outcome<Option<Value>> {
-    let mut edited = kube_api::yaml::parse_one(edited).map_err(|e| {
+    let mut edited = go::yaml::parse_one(edited).map_err(|e| {
         Error::Message(format!(
             "error parsing edited-file: error converting YAML to JSON: {e}"
         ))
@@ -233,14 +255,14 @@ async fn save(cx: &Cx, item: &Item, original: &Value, edited: &str) -> Outcome<O
             whole["metadata"]["annotations"][LAST_APPLIED].clone();
     }
     if cx.bool("output-patch") {
-        crate::cx::say(format!("Patch: {}", kube_api::gofmt::json_compact(&patch)))?;
+        crate::cx::say(format!("Patch: {}", go::json::compact(&patch)))?;
     }
     let path = Target::new(path)
         .with("fieldManager", cx.text("field-manager"))
         .with("fieldValidation", "Strict")
         .finish();
     cx.client()?
-        .patch(&path, media_type, kube_api::gofmt::json_compact(&patch))
+        .patch(&path, media_type, go::json::compact(&patch))
         .await
         .map(Some)
 }

@@ -5,16 +5,36 @@
 //! 1.32.
 
 use super::pods;
+use crate::command::{Action, Arguments, Command};
 use crate::cx::{Cx, put_bytes};
 use crate::error::{Error, Outcome, fail};
-use crate::flags::usage;
+use crate::flags::{self, usage};
 use crate::terminal::RawTerminal;
 use crate::websocket::{self, Frame};
+use go::pflag::{Flag, Kind};
 use kube_api::object::{annotation, list, name, text};
 use kube_api::request::Target;
 use serde_json::{Value, json};
 use std::io::{IsTerminal as _, Write as _};
 use tokio::io::AsyncReadExt as _;
+
+#[rustfmt::skip]
+pub static EXEC: Command = Command {
+    path: "exec",
+    about: "Execute a command in a container",
+    usage: "(POD | TYPE/NAME) [-c CONTAINER] [flags] -- COMMAND [args...]",
+    flags: &[&[
+        flags::CONTAINER, flags::FILENAME, flags::POD_RUNNING_TIMEOUT, flags::QUIET, flags::TTY,
+        Flag::new("stdin", Kind::Bool, "false", "Pass standard input to the command.").short('i'),
+    ]],
+    examples: &[
+        ("Run a command in a control plane Pod", "exec -n kube-system etcd-controlplane -- etcdctl version"),
+        ("Open a shell in a specific container", "exec -it web -c nginx -- sh"),
+    ],
+    arguments: Arguments::Pod,
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
 
 const STDIN: u8 = 0;
 const STDOUT: u8 = 1;
@@ -28,7 +48,7 @@ const CLOSE: u8 = 255;
 ///
 /// # Errors
 /// The command line's, the server's, the command's exit status.
-pub async fn run(cx: &Cx) -> Outcome {
+async fn run(cx: &Cx) -> Outcome {
     let from_file = cx.flags.given("filename");
     let (target, command) = match (cx.flags.dash, cx.args()) {
         (Some(0), command) if from_file => (None, command),
@@ -127,7 +147,7 @@ pub fn container(cx: &Cx, pod: &Value) -> Outcome<String> {
     if containers.len() > 1 && !cx.bool("quiet") {
         eprintln!(
             "Defaulted container {} out of: {}",
-            kube_api::gofmt::quote(&first),
+            go::quote(&first),
             pods::container_names(pod)
         );
     }

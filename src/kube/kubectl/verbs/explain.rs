@@ -2,19 +2,40 @@
 //!
 //! Reference: `kubectl/pkg/explain/v2` of Kubernetes 1.32.
 
+use crate::command::{Action, Command};
 use crate::cx::{Cx, put};
 use crate::discovery;
 use crate::error::{Error, Outcome, fail};
 use crate::mapping::{self, Res};
 use crate::wrap::{indent, wrap};
+use go::pflag::{Flag, Kind};
 use kube_api::object::{list, text};
 use serde_json::Value;
+
+#[rustfmt::skip]
+pub static EXPLAIN: Command = Command {
+    path: "explain",
+    about: "Get documentation for a resource",
+    usage: "TYPE [--recursive=FALSE|TRUE] [--api-version=api-version-group]",
+    flags: &[&[
+        Flag::new("api-version", Kind::Text, "", "The API version to explain, e.g. apps/v1."),
+        Flag::new("output", Kind::Text, "plaintext", "Output format: plaintext.").short('o'),
+        Flag::new("recursive", Kind::Bool, "false", "Show the names and types of all nested fields, without descriptions."),
+    ]],
+    examples: &[
+        ("Show the fields of a Pod", "explain pods"),
+        ("Show one field and its subfields", "explain deployment.spec.strategy"),
+        ("Show the names and types of all nested fields", "explain pod.spec.containers --recursive"),
+    ],
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
 
 /// Runs `kubectl explain`.
 ///
 /// # Errors
 /// The command line's, the server's, a field that does not exist.
-pub async fn run(cx: &Cx) -> Outcome {
+async fn run(cx: &Cx) -> Outcome {
     let [path] = cx.args() else {
         return fail(if cx.args().is_empty() {
             "You must specify the type of resource to explain. Use \"kubectl api-resources\" for a complete list of supported resources.\n"
@@ -122,10 +143,7 @@ fn page(document: &Value, res: &Res, fields: &[String], recursive: bool) -> Outc
         None => {
             put(&out)?;
             let last = fields.last().map_or("", String::as_str);
-            return fail(format!(
-                "field {} does not exist",
-                kube_api::gofmt::quote(last)
-            ));
+            return fail(format!("field {} does not exist", go::quote(last)));
         }
     }
     out.push('\n');
@@ -284,7 +302,7 @@ impl<'d> Explainer<'d> {
 fn shown(element: &Value) -> String {
     match element {
         Value::String(s) if s.is_empty() => "\"\"".to_owned(),
-        other => kube_api::gofmt::verb_v(other),
+        other => go::fmt::verb_v(other),
     }
 }
 

@@ -2,18 +2,51 @@
 //!
 //! Reference: `kubectl/pkg/cmd/get/get.go` of Kubernetes 1.32.
 
+use crate::command::{Action, Arguments, Command};
 use crate::cx::{Cx, put, put_bytes};
 use crate::error::{Error, Outcome, fail};
-use crate::flags::usage;
+use crate::flags::{self, usage};
 use crate::mapping::Res;
 use crate::print::table::{self, Options};
 use crate::print::tabwriter::TABLE;
 use crate::print::{Format, sort};
 use crate::source::{self, Item, Selection};
+use go::pflag::{Flag, Kind};
 use http::Method;
 use kube_api::object::{list, text};
 use kube_api::request::Target;
 use serde_json::{Value, json};
+
+#[rustfmt::skip]
+pub static GET: Command = Command {
+    path: "get",
+    about: "Display one or many resources",
+    usage: "[(-o|--output=)...] (TYPE[.VERSION][.GROUP] [NAME | -l label] | TYPE/NAME ...) [flags]",
+    flags: &[flags::FILES, &[
+        flags::ALL_NAMESPACES, flags::ALLOW_MISSING_TEMPLATE_KEYS, flags::CHUNK_SIZE,
+        flags::FIELD_SELECTOR, flags::IGNORE_NOT_FOUND, flags::NO_HEADERS, flags::RAW,
+        flags::SELECTOR, flags::SHOW_MANAGED_FIELDS, flags::SUBRESOURCE, flags::TEMPLATE,
+        flags::WATCH,
+        Flag::new("label-columns", Kind::List, "", "Comma-separated labels to show as columns.").short('L'),
+        Flag::new("output", Kind::Text, "", "Output format: wide, json, yaml, name, jsonpath='{PATH}', jsonpath-file=FILE, custom-columns=HEADER:PATH,HEADER:PATH or custom-columns-file=FILE.").short('o'),
+        Flag::new("output-watch-events", Kind::Bool, "false", "With --watch, show whether each object was added, modified or deleted."),
+        Flag::new("server-print", Kind::Bool, "true", "Print the columns that the server provides. If false, print only name and age."),
+        Flag::new("show-kind", Kind::Bool, "false", "Prefix each name with its type."),
+        Flag::new("show-labels", Kind::Bool, "false", "Show all labels in the last column."),
+        Flag::new("sort-by", Kind::Text, "", "Sort the list by this field, e.g. .metadata.creationTimestamp."),
+        Flag::new("watch-only", Kind::Bool, "false", "Watch for changes without listing the objects first."),
+    ]],
+    examples: &[
+        ("List the Pods in all namespaces, with their nodes and IP addresses", "get pods -A -o wide"),
+        ("Print a Deployment as YAML", "get deployment web -o yaml"),
+        ("List the Pods with a label, sorted by age", "get pods -l app=web --sort-by=.metadata.creationTimestamp"),
+        ("Print one field of each node", "get nodes -o jsonpath='{.items[*].status.nodeInfo.kubeletVersion}'"),
+        ("Print custom columns", "get pods -o custom-columns=NAME:.metadata.name,IMAGE:.spec.containers[0].image"),
+    ],
+    arguments: Arguments::Objects(&[]),
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
 
 /// The media types with which the server is asked for a table.
 pub const AS_TABLE: &str = "application/json;as=Table;v=v1;g=meta.k8s.io,application/json;as=Table;v=v1beta1;g=meta.k8s.io,application/json";
@@ -48,7 +81,7 @@ impl Query {
 ///
 /// # Errors
 /// The command line's, the server's.
-pub async fn run(cx: &Cx) -> Outcome {
+async fn run(cx: &Cx) -> Outcome {
     if !cx.text("raw").is_empty() {
         let body = cx
             .client()?

@@ -4,13 +4,57 @@
 //! `kubectl/pkg/cmd/annotate/annotate.go` of Kubernetes 1.32.
 
 use crate::client::MERGE_PATCH;
+use crate::command::{Action, Arguments, Command};
 use crate::cx::{Cx, say};
 use crate::error::{Error, Outcome, fail};
+use crate::flags;
 use crate::print::{DryRun, Results, dry_run, with_dry_run};
 use crate::record::record;
 use crate::source::{self, Item, Wanted};
+use go::pflag::{Flag, Kind};
 use kube_api::request::Target;
 use serde_json::{Map, Value, json};
+
+#[rustfmt::skip]
+pub static ANNOTATE: Command = Command {
+    path: "annotate",
+    about: "Update the annotations on a resource",
+    usage: "[--overwrite] (-f FILENAME | TYPE NAME) KEY_1=VAL_1 ... KEY_N=VAL_N",
+    flags: &[flags::PRINTING, flags::FILES, &[
+        flags::ALL, flags::ALL_NAMESPACES, flags::DRY_RUN,
+        flags::FIELD_MANAGER.default("kubectl-annotate"), flags::FIELD_SELECTOR, flags::LOCAL,
+        flags::OVERWRITE, flags::RECORD, flags::RESOURCE_VERSION, flags::SELECTOR,
+        Flag::new("list", Kind::Bool, "false", "Print the resulting annotations."),
+    ]],
+    examples: &[
+        ("Record who owns a Deployment", "annotate deployment web owner='the shop team'"),
+        ("Remove the annotation", "annotate deployment web owner-"),
+    ],
+    arguments: Arguments::Objects(&[]),
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static LABEL: Command = Command {
+    path: "label",
+    about: "Update the labels on a resource",
+    usage: "[--overwrite] (-f FILENAME | TYPE NAME) KEY_1=VAL_1 ... KEY_N=VAL_N",
+    flags: &[flags::PRINTING, flags::FILES, &[
+        flags::ALL, flags::ALL_NAMESPACES, flags::DRY_RUN,
+        flags::FIELD_MANAGER.default("kubectl-label"), flags::FIELD_SELECTOR, flags::LOCAL,
+        flags::OVERWRITE, flags::RECORD, flags::RESOURCE_VERSION, flags::SELECTOR,
+        Flag::new("list", Kind::Bool, "false", "Print the resulting labels."),
+    ]],
+    examples: &[
+        ("Add a label to a node", "label node node01 disk=ssd"),
+        ("Change an existing label", "label pod web tier=front --overwrite"),
+        ("Remove a label", "label node node01 disk-"),
+    ],
+    arguments: Arguments::Objects(&[]),
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
 
 /// What the arguments ask for.
 struct Change {
@@ -22,7 +66,7 @@ struct Change {
 ///
 /// # Errors
 /// The command line's, the server's.
-pub async fn run(cx: &Cx) -> Outcome {
+async fn run(cx: &Cx) -> Outcome {
     let labels = cx.command == "label";
     let (noun, field) = if labels {
         ("label", "labels")
@@ -115,10 +159,7 @@ fn parse(pairs: &[String], labels: bool) -> Outcome<Change> {
                 });
             }
             if labels && let Some(why) = label_value_problem(value) {
-                return fail(format!(
-                    "invalid label value: {}: {why}",
-                    kube_api::gofmt::quote(pair)
-                ));
+                return fail(format!("invalid label value: {}: {why}", go::quote(pair)));
             }
             change.set.push((key.to_owned(), value.to_owned()));
         } else if let Some(key) = pair.strip_suffix('-') {
@@ -231,7 +272,7 @@ async fn one(
         if after.remove(key).is_some() {
             patch.insert(key.clone(), Value::Null);
         } else if labels {
-            say(format!("label {} not found.", kube_api::gofmt::quote(key)))?;
+            say(format!("label {} not found.", go::quote(key)))?;
         }
     }
     let length = |map: &Map<String, Value>| match map.is_empty() {

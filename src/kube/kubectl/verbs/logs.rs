@@ -4,12 +4,47 @@
 //! `polymorphichelpers/logsforobject.go` of Kubernetes 1.32.
 
 use super::pods;
+use crate::command::{Action, Arguments, Command};
 use crate::cx::{Cx, put_bytes};
 use crate::error::{Error, Outcome, fail};
-use crate::flags::usage;
+use crate::flags::{self, usage};
+use go::pflag::{Flag, Kind};
 use kube_api::object::{annotation, list, name, text};
 use kube_api::request::Target;
 use serde_json::Value;
+
+#[rustfmt::skip]
+pub static LOGS: Command = Command {
+    path: "logs",
+    aliases: &["log"],
+    about: "Print the logs for a container in a pod",
+    usage: "[-f] [-p] (POD | TYPE/NAME) [-c CONTAINER]",
+    flags: &[&[
+        flags::CONTAINER, flags::POD_RUNNING_TIMEOUT.default("20s"), flags::SELECTOR,
+        Flag::new("all-containers", Kind::Bool, "false", "Print the logs of every container in the Pod."),
+        Flag::new("all-pods", Kind::Bool, "false", "Print the logs of all the object's Pods, prefixing each line with its Pod."),
+        Flag::new("follow", Kind::Bool, "false", "Keep printing new log lines.").short('f'),
+        Flag::new("ignore-errors", Kind::Bool, "false", "With --follow, continue with the other containers if one fails."),
+        Flag::new("insecure-skip-tls-verify-backend", Kind::Bool, "false", "Don't verify the certificate of the kubelet that serves the logs."),
+        Flag::new("limit-bytes", Kind::Int, "0", "Print at most this many bytes. 0 means no limit."),
+        Flag::new("max-log-requests", Kind::Int, "5", "With --follow and a selector, the maximum number of containers to follow."),
+        Flag::new("prefix", Kind::Bool, "false", "Prefix each line with the Pod and container name."),
+        Flag::new("previous", Kind::Bool, "false", "Print the logs of the container's previous run.").short('p'),
+        Flag::new("since", Kind::Duration, "0s", "Only print lines newer than this, e.g. 5s, 2m or 3h. 0s prints all lines."),
+        Flag::new("since-time", Kind::Text, "", "Only print lines written after this time, e.g. 2025-01-31T12:00:00Z."),
+        Flag::new("tail", Kind::Int, "-1", "The number of recent lines to print. -1 prints all lines, or 10 with a selector."),
+        Flag::new("timestamps", Kind::Bool, "false", "Prefix each line with a timestamp."),
+    ]],
+    examples: &[
+        ("Print a Pod's logs", "logs -n kube-system etcd-controlplane"),
+        ("Print the last 20 lines and follow the log", "logs -n kube-system kube-apiserver-controlplane --tail=20 -f"),
+        ("Print the logs of a container's previous run", "logs web -c nginx --previous"),
+        ("Print the logs of all Pods with a label", "logs -l app=web --all-containers"),
+    ],
+    arguments: Arguments::PodAndContainer,
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
 
 const USAGE: &str = "expected 'logs [-f] [-p] (POD | TYPE/NAME) [-c CONTAINER]'.\nPOD or TYPE/NAME is a required argument for the logs command";
 
@@ -23,7 +58,7 @@ struct Source {
 ///
 /// # Errors
 /// The command line's, the server's.
-pub async fn run(cx: &Cx) -> Outcome {
+async fn run(cx: &Cx) -> Outcome {
     let by_selector = !cx.text("selector").is_empty();
     let (mut container, target) = (cx.text("container").to_owned(), cx.args().first());
     match (cx.args().len(), by_selector) {
@@ -102,7 +137,7 @@ fn not_found(cx: &Cx, e: Error) -> Error {
     let namespace = cx.namespace().unwrap_or_default();
     Error::Message(format!(
         "error from server (NotFound): {e} in namespace {}",
-        kube_api::gofmt::quote(&namespace)
+        go::quote(&namespace)
     ))
 }
 
@@ -142,7 +177,7 @@ fn default(pod: &Value) -> String {
         }
         eprintln!(
             "Default container name {} not found in pod {}",
-            kube_api::gofmt::quote(wished),
+            go::quote(wished),
             name(pod)
         );
     }
@@ -154,7 +189,7 @@ fn default(pod: &Value) -> String {
     if all.len() > 1 {
         eprintln!(
             "Defaulted container {} out of: {}",
-            kube_api::gofmt::quote(&first),
+            go::quote(&first),
             pods::container_names(pod)
         );
     }

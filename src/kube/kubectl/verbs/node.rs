@@ -4,22 +4,99 @@
 //! `kubectl/pkg/cmd/taint` of Kubernetes 1.32.
 
 use crate::client::STRATEGIC_PATCH;
+use crate::command::{Action, Arguments, Command};
 use crate::cx::{Cx, say};
 use crate::discovery;
 use crate::error::{Error, Outcome, fail};
-use crate::flags::usage;
+use crate::flags::{self, usage};
 use crate::print::{DryRun, Results, dry_run, with_dry_run};
 use crate::source::{self, Item};
+use go::pflag::{Flag, Kind};
 use kube_api::object::{flag, list, text};
 use kube_api::request::Target;
 use kube_api::resources;
 use serde_json::{Value, json};
 
+#[rustfmt::skip]
+pub static CORDON: Command = Command {
+    path: "cordon",
+    about: "Mark node as unschedulable",
+    usage: "NODE",
+    flags: &[&[
+        flags::DRY_RUN, flags::SELECTOR,
+    ]],
+    examples: &[
+        ("Stop scheduling new Pods on a node", "cordon node01"),
+    ],
+    arguments: Arguments::Name("nodes"),
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static DRAIN: Command = Command {
+    path: "drain",
+    about: "Drain node in preparation for maintenance",
+    usage: "NODE",
+    flags: &[&[
+        flags::CHUNK_SIZE, flags::DRY_RUN, flags::GRACE_PERIOD, flags::SELECTOR, flags::TIMEOUT,
+        Flag::new("delete-emptydir-data", Kind::Bool, "false", "Also remove Pods that use emptyDir volumes. Their data is lost."),
+        Flag::new("disable-eviction", Kind::Bool, "false", "Delete Pods instead of evicting them, bypassing PodDisruptionBudgets."),
+        Flag::new("force", Kind::Bool, "false", "Also remove Pods that have no controller. They are not recreated."),
+        Flag::new("ignore-daemonsets", Kind::Bool, "false", "Skip DaemonSet Pods instead of failing."),
+        Flag::new("pod-selector", Kind::Text, "", "Only evict Pods that match this label selector."),
+        Flag::new("skip-wait-for-delete-timeout", Kind::Int, "0", flags::NO_EFFECT),
+    ]],
+    examples: &[
+        ("Evict all Pods except DaemonSet Pods", "drain node01 --ignore-daemonsets"),
+        ("Also evict Pods that use emptyDir volumes or have no controller", "drain node01 --ignore-daemonsets --delete-emptydir-data --force"),
+    ],
+    arguments: Arguments::Name("nodes"),
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static TAINT: Command = Command {
+    path: "taint",
+    about: "Update the taints on one or more nodes",
+    usage: "NODE NAME KEY_1=VAL_1:TAINT_EFFECT_1 ... KEY_N=VAL_N:TAINT_EFFECT_N",
+    flags: &[flags::PRINTING, &[
+        flags::DRY_RUN, flags::FIELD_MANAGER.default("kubectl-taint"), flags::OVERWRITE,
+        flags::SELECTOR, flags::VALIDATE,
+        Flag::new("all", Kind::Bool, "false", "Select all nodes."),
+    ]],
+    examples: &[
+        ("Stop scheduling Pods that don't tolerate the taint", "taint node node01 key=value:NoSchedule"),
+        ("Also evict the ones that are already running", "taint node node01 broken=yes:NoExecute"),
+        ("Remove a taint", "taint node node01 key=value:NoSchedule-"),
+    ],
+    arguments: Arguments::Objects(&["node"]),
+    action: Action::Run(|cx| Box::pin(taint(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static UNCORDON: Command = Command {
+    path: "uncordon",
+    about: "Mark node as schedulable",
+    usage: "NODE",
+    flags: &[&[
+        flags::DRY_RUN, flags::SELECTOR,
+    ]],
+    examples: &[
+        ("Allow new Pods on a node again", "uncordon node01"),
+    ],
+    arguments: Arguments::Name("nodes"),
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
+
 /// Runs `cordon`, `uncordon` or `drain`.
 ///
 /// # Errors
 /// The command line's, the server's, Pods that may not be evicted.
-pub async fn run(cx: &Cx) -> Outcome {
+async fn run(cx: &Cx) -> Outcome {
     let nodes = nodes(cx).await?;
     let dry_run = dry_run(cx)?;
     let mut errors = Vec::new();
@@ -38,7 +115,7 @@ pub async fn run(cx: &Cx) -> Outcome {
             Err(e) => {
                 eprintln!(
                     "error: unable to drain node {} due to error: {e}, continuing command...",
-                    kube_api::gofmt::quote(&node.name)
+                    go::quote(&node.name)
                 );
                 pending.push(&node.name);
                 errors.push(e);
@@ -130,7 +207,7 @@ async fn cordon(cx: &Cx, node: &Item, on: bool, dry_run: DryRun) -> Outcome {
 ///
 /// # Errors
 /// The command line's, the server's.
-pub async fn taint(cx: &Cx) -> Outcome {
+async fn taint(cx: &Cx) -> Outcome {
     let is_taint = |word: &String| word.contains(':') || word.contains('=') || word.ends_with('-');
     let args = cx.args();
     let from = args
@@ -266,7 +343,7 @@ async fn taint_one(
         {
             return fail(format!(
                 "taint {} not found",
-                kube_api::gofmt::quote(&if effect.is_empty() {
+                go::quote(&if effect.is_empty() {
                     key.clone()
                 } else {
                     format!("{key}:{effect}")

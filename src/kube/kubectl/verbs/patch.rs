@@ -3,19 +3,43 @@
 //! Reference: `kubectl/pkg/cmd/patch/patch.go` of Kubernetes 1.32.
 
 use crate::client::{JSON_PATCH, MERGE_PATCH, STRATEGIC_PATCH};
+use crate::command::{Action, Arguments, Command};
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
+use crate::flags;
 use crate::print::{DryRun, Results, dry_run, with_dry_run};
 use crate::record::record_there;
 use crate::source::{self, Item, Wanted};
+use go::pflag::{Flag, Kind};
 use kube_api::request::Target;
 use serde_json::Value;
+
+#[rustfmt::skip]
+pub static PATCH: Command = Command {
+    path: "patch",
+    about: "Update fields of a resource",
+    usage: "(-f FILENAME | TYPE NAME) [-p PATCH|--patch-file FILE]",
+    flags: &[flags::PRINTING, flags::FILES, &[
+        flags::DRY_RUN, flags::FIELD_MANAGER.default("kubectl-patch"), flags::LOCAL, flags::RECORD,
+        flags::SUBRESOURCE,
+        Flag::new("patch", Kind::Text, "", "The patch, as JSON or YAML.").short('p'),
+        Flag::new("patch-file", Kind::Text, "", "A file that contains the patch."),
+        Flag::new("type", Kind::Text, "strategic", "The patch type: strategic, merge or json."),
+    ]],
+    examples: &[
+        ("Change one field", "patch deployment web -p '{\"spec\":{\"replicas\":4}}'"),
+        ("Change a list item by index", "patch pod web --type=json -p '[{\"op\":\"replace\",\"path\":\"/spec/containers/0/image\",\"value\":\"nginx:1.28\"}]'"),
+    ],
+    arguments: Arguments::Objects(&[]),
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
 
 /// Runs `kubectl patch`.
 ///
 /// # Errors
 /// The command line's, the server's.
-pub async fn run(cx: &Cx) -> Outcome {
+async fn run(cx: &Cx) -> Outcome {
     let (inline, file) = (cx.text("patch"), cx.text("patch-file"));
     if inline.is_empty() == file.is_empty() {
         return fail(if inline.is_empty() {
@@ -31,7 +55,7 @@ pub async fn run(cx: &Cx) -> Outcome {
         _ => {
             return fail(format!(
                 "--type must be one of [json merge strategic], not {}",
-                kube_api::gofmt::quote(cx.text("type"))
+                go::quote(cx.text("type"))
             ));
         }
     };
@@ -47,19 +71,16 @@ pub async fn run(cx: &Cx) -> Outcome {
     };
     // What looks like JSON goes to the server as it is.
     let as_json = text.trim_start().starts_with('{');
-    let patch = match kube_api::yaml::parse_one(&text) {
+    let patch = match go::yaml::parse_one(&text) {
         Ok(patch) => patch,
         Err(_) if as_json => Value::Null,
         Err(e) => {
-            return fail(format!(
-                "unable to parse {}: {e}",
-                kube_api::gofmt::quote(&text)
-            ));
+            return fail(format!("unable to parse {}: {e}", go::quote(&text)));
         }
     };
     let body = match as_json {
         true => text,
-        false => kube_api::gofmt::json_compact(&patch),
+        false => go::json::compact(&patch),
     };
     let results = Results::new(cx)?;
     let dry_run = dry_run(cx)?;

@@ -5,19 +5,41 @@
 use super::create::{creation_target, save_config};
 use super::delete::{Options, cascade, delete_one};
 use super::until;
+use crate::command::{Action, Command};
 use crate::cx::{Cx, say};
 use crate::error::{Error, Outcome, fail};
+use crate::flags;
 use crate::print::{DryRun, Results, dry_run};
 use crate::record::record;
 use crate::source::{self, Item};
+use go::pflag::{Flag, Kind};
 use serde_json::Value;
 use std::time::Duration;
+
+#[rustfmt::skip]
+pub static REPLACE: Command = Command {
+    path: "replace",
+    about: "Replace a resource by file name or stdin",
+    usage: "-f FILENAME",
+    flags: &[flags::PRINTING, flags::FILES, &[
+        flags::CASCADE, flags::DRY_RUN, flags::FIELD_MANAGER.default("kubectl-replace"),
+        flags::GRACE_PERIOD, flags::RAW, flags::RECORD, flags::SAVE_CONFIG, flags::SUBRESOURCE,
+        flags::TIMEOUT, flags::VALIDATE, flags::WAIT,
+        Flag::new("force", Kind::Bool, "false", "Delete and recreate the object instead of updating it."),
+    ]],
+    examples: &[
+        ("Replace an object with the one in a file", "replace -f web.yaml"),
+        ("Delete and recreate an object, to change immutable fields", "replace --force -f pod.yaml"),
+    ],
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
 
 /// Runs `kubectl replace`.
 ///
 /// # Errors
 /// The command line's, the server's.
-pub async fn run(cx: &Cx) -> Outcome {
+async fn run(cx: &Cx) -> Outcome {
     if !cx.flags.given("filename") && !cx.flags.given("kustomize") {
         return fail("must specify one of -f and -k");
     }

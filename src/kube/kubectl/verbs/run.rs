@@ -1,21 +1,98 @@
-//! `kubectl run`, `kubectl expose`, `kubectl autoscale`.
+//! `kubectl run`, `kubectl expose`.
 //!
-//! Reference: `kubectl/pkg/cmd/run`, `kubectl/pkg/cmd/expose`,
-//! `kubectl/pkg/cmd/autoscale` of Kubernetes 1.32.
+//! Reference: `kubectl/pkg/cmd/run`, `kubectl/pkg/cmd/expose` of Kubernetes 1.32.
 
-use super::create::{creation_target, required, save_config};
+use super::create::{creation_target, save_config};
 use super::{attach, int_or_text};
+use crate::command::{Action, Arguments, Command};
 use crate::cx::Cx;
 use crate::discovery;
 use crate::error::{Error, Outcome, fail};
-use crate::flags::usage;
+use crate::flags::{self, usage};
 use crate::mapping::Res;
 use crate::print::{DryRun, Results, dry_run};
 use crate::record::record;
 use crate::source::{self, Item, Wanted};
+use go::pflag::{Flag, Kind};
 use kube_api::object::{list, text};
 use kube_api::resources;
 use serde_json::{Map, Value, json};
+
+const OVERRIDE_TYPE_FLAG: Flag = Flag::new(
+    "override-type",
+    Kind::Text,
+    "merge",
+    "The patch type of --overrides: merge, json or strategic.",
+);
+const OVERRIDES_FLAG: Flag = Flag::new(
+    "overrides",
+    Kind::Text,
+    "",
+    "JSON that overrides fields of the generated object.",
+);
+
+#[rustfmt::skip]
+pub static EXPOSE: Command = Command {
+    path: "expose",
+    about: "Take a replication controller, service, deployment or pod and expose it as a new Kubernetes service",
+    usage: "(-f FILENAME | TYPE NAME) [--port=port] [--protocol=TCP|UDP|SCTP] [--target-port=number-or-name]",
+    flags: &[flags::PRINTING, flags::FILES, &[
+        flags::DRY_RUN, flags::FIELD_MANAGER.default("kubectl-expose"), OVERRIDE_TYPE_FLAG,
+        OVERRIDES_FLAG, flags::RECORD, flags::SAVE_CONFIG,
+        Flag::new("cluster-ip", Kind::Text, "", "The Service's cluster IP, or 'None' for a headless Service. Allocated automatically if empty."),
+        Flag::new("external-ip", Kind::Text, "", "An additional IP address on which the Service accepts traffic."),
+        Flag::new("labels", Kind::Text, "", "Comma-separated key=value labels for the Service. Defaults to the exposed object's labels.").short('l'),
+        Flag::new("load-balancer-ip", Kind::Text, "", "The IP address to request for the load balancer."),
+        Flag::new("name", Kind::Text, "", "The Service's name. Defaults to the exposed object's name."),
+        Flag::new("port", Kind::Text, "", "The Service's port. Defaults to the container's port."),
+        Flag::new("protocol", Kind::Text, "", "The Service's protocol: TCP, UDP or SCTP."),
+        Flag::new("selector", Kind::Text, "", "Label selector (key=value) for the Service's Pods. Derived from the exposed object by default."),
+        Flag::new("session-affinity", Kind::Text, "", "ClientIP always sends a client to the same Pod. Defaults to None."),
+        Flag::new("target-port", Kind::Text, "", "The number or name of the port that the Pods listen on. Defaults to the Service's port."),
+        Flag::new("type", Kind::Text, "", "The Service's type: ClusterIP, NodePort, LoadBalancer or ExternalName."),
+    ]],
+    examples: &[
+        ("Create a Service for a Deployment", "expose deployment web --port=80 --target-port=8080"),
+        ("Create a NodePort Service with a different name", "expose deployment web --name=web-public --type=NodePort --port=80"),
+        ("Create a Service for one Pod", "expose pod cart --port=8080"),
+    ],
+    arguments: Arguments::Objects(&["pod", "service", "replicationcontroller", "deployment", "replicaset"]),
+    action: Action::Run(|cx| Box::pin(expose(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static RUN: Command = Command {
+    path: "run",
+    about: "Run a particular image on the cluster",
+    usage: "NAME --image=image [--env=\"key=value\"] [--port=port] [--dry-run=server|client] [--overrides=inline-json] [--command] -- [COMMAND] [args...]",
+    flags: &[flags::PRINTING, flags::FILES, &[
+        flags::CASCADE, flags::DRY_RUN, flags::FIELD_MANAGER.default("kubectl-run"), flags::FORCE,
+        flags::GRACE_PERIOD, flags::IMAGE.required(), OVERRIDE_TYPE_FLAG, OVERRIDES_FLAG,
+        flags::POD_RUNNING_TIMEOUT, flags::QUIET, flags::RECORD, flags::RESTART.default("Always"),
+        flags::SAVE_CONFIG, flags::TIMEOUT, flags::TTY, flags::WAIT,
+        Flag::new("annotations", Kind::Array, "", "An annotation for the Pod, as key=value. Can be repeated."),
+        Flag::new("attach", Kind::Bool, "false", "Attach to the Pod and print its output. Implied by -i. Not supported for simulated images."),
+        Flag::new("command", Kind::Bool, "false", "Use everything after -- as the container's command instead of its args."),
+        Flag::new("env", Kind::Array, "", "An environment variable for the container, as NAME=value. Can be repeated."),
+        Flag::new("expose", Kind::Bool, "false", "Also create a Service for the Pod. Requires --port."),
+        Flag::new("image-pull-policy", Kind::Text, "", "When to pull the image: Always, IfNotPresent or Never."),
+        Flag::new("labels", Kind::Text, "", "Comma-separated key=value labels for the Pod. Defaults to run=NAME.").short('l'),
+        Flag::new("leave-stdin-open", Kind::Bool, "false", "With -i, keep the container's standard input open after the first attach ends."),
+        Flag::new("port", Kind::Text, "", "The port that the container listens on."),
+        Flag::new("privileged", Kind::Bool, "false", "Run a privileged container."),
+        Flag::new("rm", Kind::Bool, "false", "Delete the Pod when its container exits. Requires --attach or -i. Not supported for simulated images."),
+        Flag::new("stdin", Kind::Bool, "false", "Keep the container's standard input open and attach to it. Not supported for simulated images.").short('i'),
+    ]],
+    examples: &[
+        ("Run an image in a Pod", "run web --image=nginx"),
+        ("Set a port and labels, and create a Service", "run web --image=nginx --port=80 --labels=app=web,tier=front --expose"),
+        ("Run a custom command", "run idle --image=busybox --restart=Never --command -- sleep 3600"),
+        ("Print a manifest to use as a starting point", "run web --image=nginx --env=COLOR=blue --dry-run=client -o yaml"),
+    ],
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
 
 /// `a=b,c=d` as a map.
 fn pairs(text: &str, what: &str) -> Outcome<Value> {
@@ -35,7 +112,7 @@ fn overridden(cx: &Cx, res: &Res, object: Value) -> Outcome<Value> {
     if text.is_empty() {
         return Ok(object);
     }
-    let patch = kube_api::yaml::parse_one(text)?;
+    let patch = go::yaml::parse_one(text)?;
     let bad = |e: kube_api::patch::PatchError| Error::Message(e.to_string());
     match cx.text("override-type") {
         "merge" => Ok(kube_api::patch::merge_patch(&object, &patch)),
@@ -49,7 +126,7 @@ fn overridden(cx: &Cx, res: &Res, object: Value) -> Outcome<Value> {
 }
 
 /// Sends (or pretends to send) a generated object.
-async fn make(cx: &Cx, res: &Res, mut object: Value) -> Outcome<Value> {
+pub(super) async fn make(cx: &Cx, res: &Res, mut object: Value) -> Outcome<Value> {
     let dry_run = dry_run(cx)?;
     record(cx, &mut object);
     if cx.bool("save-config") {
@@ -90,12 +167,7 @@ fn pod(cx: &Cx, name: &str, words: &[String], restart: &str) -> Outcome<Value> {
         container["imagePullPolicy"] = Value::from(cx.text("image-pull-policy"));
     }
     if !cx.text("port").is_empty() {
-        let port: u16 = cx.text("port").parse().map_err(|_| {
-            Error::Message(format!(
-                "strconv.Atoi: parsing {}: invalid syntax",
-                kube_api::gofmt::quote(cx.text("port"))
-            ))
-        })?;
+        let port = go::strconv::atoi(cx.text("port"))?;
         container["ports"] = json!([{"containerPort": port}]);
     }
     if cx.bool("privileged") {
@@ -135,8 +207,7 @@ fn pod(cx: &Cx, name: &str, words: &[String], restart: &str) -> Outcome<Value> {
 ///
 /// # Errors
 /// The command line's, the server's, the container's exit status.
-pub async fn run(cx: &Cx) -> Outcome {
-    required(cx, &["image"])?;
+async fn run(cx: &Cx) -> Outcome {
     let Some((name, words)) = cx.args().split_first().filter(|_| cx.flags.dash != Some(0)) else {
         return usage("run", "NAME is required for run");
     };
@@ -147,7 +218,7 @@ pub async fn run(cx: &Cx) -> Outcome {
     if !kube_api::image::well_formed(image) {
         return fail(format!(
             "Invalid image name {}: invalid reference format",
-            kube_api::gofmt::quote(image)
+            go::quote(image)
         ));
     }
     let (stdin, tty) = (cx.bool("stdin"), cx.bool("tty"));
@@ -265,7 +336,7 @@ fn exposed(item: &Item) -> Outcome<Exposed> {
 ///
 /// # Errors
 /// The command line's, the server's.
-pub async fn expose(cx: &Cx) -> Outcome {
+async fn expose(cx: &Cx) -> Outcome {
     let results = Results::new(cx)?;
     let (items, errors) = source::resolve(
         cx,
@@ -299,13 +370,10 @@ fn service_for(cx: &Cx, item: &Item) -> Outcome<Value> {
     let wanted: Vec<i64> = if cx.text("port").is_empty() {
         from.ports.iter().map(|(port, _)| *port).collect()
     } else {
-        let parsed: Result<Vec<i64>, _> = cx.text("port").split(',').map(str::parse).collect();
-        parsed.map_err(|_| {
-            Error::Message(format!(
-                "strconv.Atoi: parsing {}: invalid syntax",
-                kube_api::gofmt::quote(cx.text("port"))
-            ))
-        })?
+        cx.text("port")
+            .split(',')
+            .map(go::strconv::atoi)
+            .collect::<Result<_, _>>()?
     };
     let headless = cx.text("cluster-ip") == "None";
     if wanted.is_empty() && !headless {
@@ -369,91 +437,4 @@ fn service_for(cx: &Cx, item: &Item) -> Outcome<Value> {
         service["spec"]["externalIPs"] = json!([cx.text("external-ip")]);
     }
     Ok(service)
-}
-
-/// Runs `kubectl autoscale`.
-///
-/// # Errors
-/// The command line's, the server's.
-pub async fn autoscale(cx: &Cx) -> Outcome {
-    required(cx, &["max"])?;
-    let (most, least) = (cx.flags.int("max"), cx.flags.int("min"));
-    if most < 1 {
-        return fail(format!(
-            "--max=MAXPODS is required and must be at least 1, max: {most}"
-        ));
-    }
-    if most < least {
-        return fail(format!(
-            "--max=MAXPODS must be larger or equal to --min=MINPODS, max: {most}, min: {least}"
-        ));
-    }
-    let results = Results::new(cx)?;
-    let (items, errors) = source::resolve(
-        cx,
-        cx.args(),
-        Wanted {
-            by_selector: false,
-            fetch: true,
-        },
-    )
-    .await?;
-    Error::collect(errors)?;
-    let res = &resources::HORIZONTAL_POD_AUTOSCALERS;
-    for item in items {
-        if !item.res.has_subresource("scale") {
-            return fail(format!(
-                "cannot autoscale a {}: could not find scale subresource for {}/{}, Resource={} in discovery information",
-                item.res.kind, item.res.group, item.res.version, item.res.plural
-            ));
-        }
-        let name = match cx.text("name") {
-            "" => item.name.clone(),
-            name => name.to_owned(),
-        };
-        let mut spec = json!({
-            "maxReplicas": most,
-            "scaleTargetRef": {"apiVersion": item.res.api_version(), "kind": item.res.kind, "name": item.name},
-        });
-        if least > 0 {
-            spec["minReplicas"] = Value::from(least);
-        }
-        if cx.flags.int("cpu-percent") >= 0 {
-            spec["metrics"] = json!([{"type": "Resource", "resource": {"name": "cpu", "target": {
-                "type": "Utilization", "averageUtilization": cx.flags.int("cpu-percent")}}}]);
-        }
-        let object = json!({
-            "apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler",
-            "metadata": {"creationTimestamp": null, "name": name}, "spec": spec,
-        });
-        if dry_run(cx)? == DryRun::Client {
-            results.print(res, &first_version(cx, &item, &name), "autoscaled")?;
-            continue;
-        }
-        let created = make(cx, res, object).await?;
-        results.print(res, &created, "autoscaled")?;
-    }
-    Ok(())
-}
-
-/// The object in the form of `autoscaling/v1`, which Google's kubectl 1.32
-/// prints in a dry run.
-fn first_version(cx: &Cx, item: &Item, name: &str) -> Value {
-    let mut spec = json!({
-        "maxReplicas": cx.flags.int("max"),
-        "scaleTargetRef": {"apiVersion": item.res.api_version(), "kind": item.res.kind, "name": item.name},
-    });
-    for (flag, field, least) in [
-        ("min", "minReplicas", 1),
-        ("cpu-percent", "targetCPUUtilizationPercentage", 0),
-    ] {
-        if cx.flags.int(flag) >= least {
-            spec[field] = Value::from(cx.flags.int(flag));
-        }
-    }
-    json!({
-        "apiVersion": "autoscaling/v1", "kind": "HorizontalPodAutoscaler",
-        "metadata": {"creationTimestamp": null, "name": name}, "spec": spec,
-        "status": {"currentReplicas": 0, "desiredReplicas": 0},
-    })
 }

@@ -3,23 +3,43 @@
 //! Reference: `kubectl/pkg/cmd/scale/scale.go` of Kubernetes 1.32.
 
 use super::until::{self, Verdict};
+use crate::command::{Action, Arguments, Command};
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
+use crate::flags;
 use crate::print::{DryRun, Results, dry_run, with_dry_run};
 use crate::record::record_there;
 use crate::source::{self, Item, Wanted};
+use go::pflag::{Flag, Kind};
 use kube_api::object::text;
 use kube_api::request::Target;
 use serde_json::{Value, json};
+
+#[rustfmt::skip]
+pub static SCALE: Command = Command {
+    path: "scale",
+    about: "Set a new size for a deployment, replica set, or replication controller",
+    usage: "[--resource-version=version] [--current-replicas=count] --replicas=COUNT (-f FILENAME | TYPE NAME)",
+    flags: &[flags::PRINTING, flags::FILES, &[
+        flags::ALL, flags::DRY_RUN, flags::RECORD, flags::RESOURCE_VERSION, flags::SELECTOR,
+        flags::TIMEOUT,
+        Flag::new("current-replicas", Kind::Int, "-1", "Only scale if this is the current number of replicas. -1 skips the check."),
+        Flag::new("replicas", Kind::Int, "0", "The desired number of replicas.").required(),
+    ]],
+    examples: &[
+        ("Scale to three replicas", "scale deployment web --replicas=3"),
+        ("Scale two Deployments, but only if they currently have two replicas", "scale --current-replicas=2 --replicas=4 deployment/web deployment/cart"),
+    ],
+    arguments: Arguments::Objects(&["deployment", "replicaset", "replicationcontroller", "statefulset"]),
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
 
 /// Runs `kubectl scale`.
 ///
 /// # Errors
 /// The command line's, the server's, a precondition that does not hold.
-pub async fn run(cx: &Cx) -> Outcome {
-    if !cx.flags.given("replicas") {
-        return fail("required flag(s) \"replicas\" not set");
-    }
+async fn run(cx: &Cx) -> Outcome {
     let replicas = cx.flags.int("replicas");
     if replicas < 0 {
         return fail(
@@ -111,7 +131,7 @@ async fn synced(cx: &Cx, item: &Item, replicas: i64) -> Outcome {
     match waiting.await {
         Err(Error::Message(_)) => fail(format!(
             "timed out waiting for {} to be synced",
-            kube_api::gofmt::quote(&item.name)
+            go::quote(&item.name)
         )),
         done => done,
     }

@@ -1,9 +1,29 @@
 //! `kubectl version`.
 
+use crate::command::{Action, Command};
 use crate::cx::{Cx, put, say};
 use crate::error::{Outcome, fail};
+use crate::flags;
+use go::pflag::{Flag, Kind};
 use kube_api::object::text;
 use serde_json::{Value, json};
+
+#[rustfmt::skip]
+pub static VERSION: Command = Command {
+    path: "version",
+    about: "Print the client and server version information",
+    usage: "[flags]",
+    flags: &[&[
+        flags::OUTPUT,
+        Flag::new("client", Kind::Bool, "false", "Show only the client version, without contacting the server."),
+    ]],
+    examples: &[
+        ("Show the client and server versions", "version"),
+        ("Show only the client version", "version --client"),
+    ],
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
 
 /// The version that this kubectl behaves as.
 fn client_version() -> Value {
@@ -24,7 +44,7 @@ fn client_version() -> Value {
 ///
 /// # Errors
 /// The server does not answer (after the client's own version was printed).
-pub async fn run(cx: &Cx) -> Outcome {
+async fn run(cx: &Cx) -> Outcome {
     if !cx.args().is_empty() {
         return fail(format!("extra arguments: [{}]", cx.args().join(" ")));
     }
@@ -45,8 +65,8 @@ pub async fn run(cx: &Cx) -> Outcome {
         all["serverVersion"] = version.clone();
     }
     match output {
-        "yaml" => put(&format!("{}\n", kube_api::yaml::to_string(&all)))?,
-        "json" => put(&kube_api::gofmt::json_pretty(&all).replace("    ", "  "))?,
+        "yaml" => put(&format!("{}\n", go::yaml::to_string(&all)))?,
+        "json" => put(&go::json::pretty(&all).replace("    ", "  "))?,
         _ => {
             say(format!(
                 "Client Version: {}",

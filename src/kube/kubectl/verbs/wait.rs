@@ -3,14 +3,38 @@
 //! Reference: `kubectl/pkg/cmd/wait` of Kubernetes 1.32.
 
 use super::until::{self, Verdict};
+use crate::command::{Action, Command};
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
+use crate::flags;
 use crate::print::Results;
 use crate::source::{self, Item, Wanted};
+use go::pflag::{Flag, Kind};
 use kube_api::jsonpath::{JsonPath, relaxed};
 use kube_api::object::{list, text};
 use serde_json::Value;
 use std::time::Duration;
+
+#[rustfmt::skip]
+pub static WAIT: Command = Command {
+    path: "wait",
+    about: "Experimental: Wait for a specific condition on one or many resources",
+    usage: "([-f FILENAME] | resource.group/resource.name | resource.group [(-l label | --all)]) [--for=create|--for=delete|--for condition=available|--for=jsonpath='{}'[=value]]",
+    flags: &[flags::PRINTING, &[
+        flags::ALL, flags::ALL_NAMESPACES, flags::FIELD_SELECTOR, flags::FILENAME, flags::LOCAL,
+        flags::RECURSIVE.default("true"), flags::SELECTOR,
+        Flag::new("for", Kind::Array, "", "What to wait for: create, delete, condition=NAME[=value] or jsonpath='{PATH}'[=value]. Can be repeated."),
+        Flag::new("timeout", Kind::Duration, "30s", "How long to wait, e.g. 60s. 0s checks once; a negative value waits for a week."),
+    ]],
+    examples: &[
+        ("Wait until a Pod is ready", "wait --for=condition=Ready pod/web --timeout=60s"),
+        ("Wait until a Deployment is available", "wait --for=condition=Available deployment/web"),
+        ("Wait until a field has a given value", "wait --for=jsonpath='{.status.phase}'=Running pod/web"),
+        ("Wait until a Pod is deleted", "wait --for=delete pod/web --timeout=30s"),
+    ],
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
 
 enum Condition {
     Delete,
@@ -58,10 +82,7 @@ impl Condition {
             let path = JsonPath::parse(&relaxed(path)?)?.allow_missing_keys(true);
             return Ok(Self::Path(Box::new(path), value));
         }
-        fail(format!(
-            "unrecognized condition: {}",
-            kube_api::gofmt::quote(text)
-        ))
+        fail(format!("unrecognized condition: {}", go::quote(text)))
     }
 
     fn met(&self, object: &Value) -> Outcome<bool> {
@@ -120,13 +141,10 @@ impl Condition {
 ///
 /// # Errors
 /// The command line's, the server's, a time-out.
-pub async fn run(cx: &Cx) -> Outcome {
+async fn run(cx: &Cx) -> Outcome {
     let conditions: Vec<&str> = cx.flags.list("for");
     let Some(text) = conditions.last() else {
-        return fail(format!(
-            "unrecognized condition: {}",
-            kube_api::gofmt::quote("")
-        ));
+        return fail(format!("unrecognized condition: {}", go::quote("")));
     };
     let condition = Condition::parse(text)?;
     let results = Results::new(cx)?;

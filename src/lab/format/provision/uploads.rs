@@ -123,7 +123,7 @@ fn cluster_configuration(control_planes: &[Ipv4Addr], external: &[Ipv4Addr]) -> 
     if let [first, _, ..] = control_planes {
         configuration["controlPlaneEndpoint"] = json!(format!("{first}:6443"));
     }
-    kube_api::yaml::to_string(&configuration)
+    go::yaml::to_string(&configuration)
 }
 
 #[cfg(test)]
@@ -137,7 +137,7 @@ mod tests {
         let list: Value =
             serde_json::from_str(&uploads(&control_planes, &members)).expect("it is JSON");
         let text = list["items"][1]["data"]["ClusterConfiguration"].as_str();
-        kube_api::yaml::parse_one(text.expect("a text")).expect("it is YAML")
+        go::yaml::parse_one(text.expect("a text")).expect("it is YAML")
     }
 
     #[test]

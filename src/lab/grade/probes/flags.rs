@@ -1,17 +1,15 @@
 //! Flags among the words that a program is started with.
 
-/// The value of a flag, written `--flag=value` or `--flag value`; the last one counts.
+/// The last value of `flag`, in any form that the program accepts: etcd uses Go's `flag`
+/// package, which also takes `-name`, and Kubernetes' programs use pflag, which doesn't.
 pub fn value_of<'a>(words: &[&'a str], flag: &str) -> Option<&'a str> {
-    let mut found = None;
-    let mut words = words.iter().peekable();
-    while let Some(word) = words.next() {
-        match word.strip_prefix(flag) {
-            Some("") => found = words.peek().map(|next| **next),
-            Some(rest) => found = rest.strip_prefix('=').or(found),
-            None => {}
-        }
+    let (name, _) = go::flag::split(flag)?;
+    let is_etcd = words.first()?.rsplit('/').next() == Some("etcd");
+    if is_etcd || !flag.starts_with("--") {
+        go::flag::lookup(words, name)
+    } else {
+        go::pflag::lookup(words, name)
     }
-    found
 }
 
 /// Whether the program takes `flag`: `--name=value` in either form, if no later word gives
@@ -26,6 +24,13 @@ pub fn has(words: &[&str], flag: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_etcd_takes_long_flags_with_one_dash() {
+        let value = |program| value_of(&[program, "--name=a", "-name", "b"], "--name");
+        assert_eq!(value("/usr/bin/etcd"), Some("b"));
+        assert_eq!(value("kube-apiserver"), Some("a"));
+    }
 
     #[test]
     fn flags_are_read_in_both_forms_and_the_last_counts() {

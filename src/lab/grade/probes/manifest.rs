@@ -207,7 +207,7 @@ fn read(node: &Node<'_>, path: &str) -> Result<Value> {
         Ok(found) => Outcome::failed(node.place(path), found, expected),
         Err(blind) => blind,
     })?;
-    let mut documents = kube_api::yaml::parse_documents(&text)
+    let mut documents = go::yaml::parse_documents(&text)
         .map_err(|error| Outcome::failed(node.place(path), error.to_string(), expected))?;
     match documents.pop() {
         Some(pod) if documents.is_empty() => Ok(pod),

@@ -2,12 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use go::flag;
+use go::pflag::Kind;
+
 /// A flag of a command.
 #[derive(Debug, Clone, Copy)]
 pub struct Flag {
     name: &'static str,
     short: char,
-    takes_value: bool,
+    kind: Kind,
 }
 
 impl Flag {
@@ -16,7 +19,7 @@ impl Flag {
         Self {
             name,
             short,
-            takes_value: false,
+            kind: Kind::Bool,
         }
     }
 
@@ -25,15 +28,26 @@ impl Flag {
         Self {
             name,
             short,
-            takes_value: true,
+            kind: Kind::Text,
         }
     }
-}
 
-impl Flag {
+    /// A flag whose value is an integer.
+    pub const fn int(name: &'static str, short: char) -> Self {
+        Self {
+            name,
+            short,
+            kind: Kind::Int,
+        }
+    }
+
     /// The flag's line in the help text.
     pub fn line(&self) -> String {
-        let value = if self.takes_value { " value" } else { "" };
+        let value = if self.kind == Kind::Bool {
+            ""
+        } else {
+            " value"
+        };
         match self.short {
             ' ' => format!("   --{}{value}\n", self.name),
             short => format!("   --{}{value}, -{short}{value}\n", self.name),
@@ -53,63 +67,48 @@ impl Args {
     /// Parses `words`. With `stop`, flags end at the first positional argument.
     ///
     /// # Errors
-    /// A flag is unknown or lacks its value.
-    pub fn parse(words: Vec<String>, known: &[Flag], stop: bool) -> Result<Self, String> {
+    /// A flag is unknown, or its value is missing or invalid.
+    pub fn parse(mut words: Vec<String>, known: &[Flag], stop: bool) -> Result<Self, String> {
+        let find = |name: &str| {
+            let flag = known
+                .iter()
+                .find(|flag| flag.name == name || name.chars().eq([flag.short]))?;
+            Some((flag.name, flag.kind))
+        };
         let mut args = Self::default();
-        let mut words = words.into_iter();
-        while let Some(word) = words.next() {
-            if word == "--" {
-                args.rest.extend(words);
-                break;
-            }
-            let name = match word.strip_prefix("--") {
-                Some(long) => long,
-                None if word.len() > 1 && word.starts_with('-') => &word[1..],
-                None => {
-                    args.rest.push(word);
-                    if stop {
-                        args.rest.extend(words);
-                        break;
-                    }
-                    continue;
+        while let Some(first) = words.first() {
+            let mut rest = &words[..];
+            let mut expanded = Vec::new();
+            match flag::next(&mut rest, find) {
+                Ok(Some((name, setting))) => {
+                    args.flags.insert(name, setting.value()?.to_string());
                 }
-            };
-            let (name, given) = match name.split_once('=') {
-                Some((name, value)) => (name, Some(value.to_owned())),
-                None => (name, None),
-            };
-            let find = |name: &str| {
-                known
-                    .iter()
-                    .find(|flag| flag.name == name || name.chars().eq(std::iter::once(flag.short)))
-            };
-            if let Some(flag) = find(name) {
-                let value = match (flag.takes_value, given) {
-                    (false, given) => given.unwrap_or_else(|| "true".into()),
-                    (true, Some(value)) => value,
-                    (true, None) => words
-                        .next()
-                        .ok_or(format!("flag needs an argument: -{name}"))?,
-                };
-                args.flags.insert(flag.name, value);
-                continue;
+                Ok(None) if stop || first == "--" => {
+                    args.rest.extend_from_slice(std::mem::take(&mut rest))
+                }
+                Ok(None) => args.rest.extend(rest.split_off_first().cloned()),
+                // urfave/cli retries `-aq` as `-a -q`.
+                Err(flag::Error::Undefined(_))
+                    if first
+                        .chars()
+                        .skip(1)
+                        .all(|c| find(&c.to_string()).is_some()) =>
+                {
+                    expanded.extend(first.chars().skip(1).map(|c| format!("-{c}")));
+                }
+                Err(error) => return Err(error.to_string()),
             }
-            // Several switches in one word; the last one may take a value.
-            let mut letters = name.chars().peekable();
-            let unknown = format!("flag provided but not defined: -{name}");
-            while let Some(letter) = letters.next() {
-                let flag = find(&letter.to_string()).ok_or_else(|| unknown.clone())?;
-                let value = match flag.takes_value {
-                    false => "true".to_owned(),
-                    true if letters.peek().is_some() => return Err(unknown),
-                    true => words
-                        .next()
-                        .ok_or(format!("flag needs an argument: -{letter}"))?,
-                };
-                args.flags.insert(flag.name, value);
-            }
+            words = [&expanded, rest].concat();
         }
         Ok(args)
+    }
+
+    /// The value of an integer flag; `None` if it is not set or negative.
+    pub fn count<T: std::str::FromStr>(&self, name: &str) -> Option<T> {
+        self.value(name)
+            .filter(|text| !text.starts_with('-'))?
+            .parse()
+            .ok()
     }
 
     /// Whether a switch is on.
@@ -126,6 +125,15 @@ impl Args {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn booleans_are_parsed_like_go() {
+        assert!(!parse("--all=0", false).unwrap().has("all"));
+        assert_eq!(
+            parse("-a=x", false).unwrap_err(),
+            r#"invalid boolean value "x" for -a: parse error"#
+        );
+    }
 
     const FLAGS: &[Flag] = &[
         Flag::switch("all", 'a'),

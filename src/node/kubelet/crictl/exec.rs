@@ -15,7 +15,7 @@ pub const FLAGS: &[Flag] = &[
     Flag::switch("interactive", 'i'),
     Flag::switch("tty", 't'),
     Flag::switch("sync", 's'),
-    Flag::value("timeout", ' '),
+    Flag::int("timeout", ' '),
     Flag::switch("quiet", 'q'),
     Flag::value("transport", 'r'),
 ];

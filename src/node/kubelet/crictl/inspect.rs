@@ -39,7 +39,7 @@ fn inspected(
         1 => found.remove(0),
         _ => found.into(),
     };
-    let text = structured(args, &all)?.unwrap_or_else(|| kube_api::gofmt::json_pretty(&all));
+    let text = structured(args, &all)?.unwrap_or_else(|| go::json::pretty(&all));
     print(&text)
 }
 
@@ -89,7 +89,7 @@ pub fn info(words: Vec<String>) -> Result<ExitCode, Fatal> {
         "status": { "conditions": [condition("RuntimeReady"), condition("NetworkReady")] },
     });
     // `info` has no table format, so it falls back to JSON.
-    inspected(&args, vec![info], kube_api::gofmt::json_pretty)
+    inspected(&args, vec![info], go::json::pretty)
 }
 
 /// Lists the labels, then the annotations.

@@ -18,7 +18,7 @@ pub const FLAGS: &[Flag] = &[
     Flag::switch("follow", 'f'),
     Flag::switch("previous", 'p'),
     Flag::switch("timestamps", 't'),
-    Flag::value("tail", ' '),
+    Flag::int("tail", ' '),
     Flag::value("since", ' '),
     Flag::value("limit-bytes", ' '),
 ];
@@ -48,13 +48,7 @@ pub fn run(view: &View, words: Vec<String>) -> Result<ExitCode, Fatal> {
             })
             .ok_or_else(|| format!("previous terminated container {id:?} not found"))?;
     }
-    let tail = match args.value("tail") {
-        None | Some("-1") => None,
-        Some(text) => Some(
-            text.parse()
-                .map_err(|_| format!("invalid value {text:?} for flag -tail: parse error"))?,
-        ),
-    };
+    let tail = args.count("tail");
     // A closed pipe is not an error.
     let _ = show(entry, tail, args.has("timestamps"), args.has("follow"));
     Ok(ExitCode::SUCCESS)

@@ -22,7 +22,7 @@ pub const LIST: &[Flag] = &[
     Flag::switch("no-trunc", ' '),
     Flag::switch("verbose", 'v'),
     Flag::switch("latest", 'l'),
-    Flag::value("last", 'n'),
+    Flag::int("last", 'n'),
     Flag::value("name", ' '),
     Flag::value("namespace", ' '),
     Flag::value("state", 's'),
@@ -37,8 +37,8 @@ pub const LIST: &[Flag] = &[
 pub fn structured(args: &Args, value: &Value) -> Result<Option<String>, Fatal> {
     match args.value("output") {
         None | Some("" | "table") => Ok(None),
-        Some("json") => Ok(Some(kube_api::gofmt::json_pretty(value))),
-        Some("yaml") => Ok(Some(kube_api::yaml::to_string(value))),
+        Some("json") => Ok(Some(go::json::pretty(value))),
+        Some("yaml") => Ok(Some(go::yaml::to_string(value))),
         Some(other) => Err(format!("unsupported output format {other:?}")),
     }
 }
@@ -70,10 +70,8 @@ pub fn ps(view: &View, words: Vec<String>) -> Result<ExitCode, Fatal> {
         }
     };
     let (name, namespace) = (pattern(&args, "name")?, pattern(&args, "namespace")?);
-    let limit = match args.value("last") {
-        Some(count) => count
-            .parse()
-            .map_err(|_| format!("invalid value {count:?} for flag -last"))?,
+    let limit = match args.count("last") {
+        Some(count) => count,
         None if args.has("latest") => 1,
         None => usize::MAX,
     };

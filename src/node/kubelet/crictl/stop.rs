@@ -24,7 +24,7 @@ use crate::{
     ledger::{self, Record},
 };
 
-pub const STOP: &[Flag] = &[Flag::value("timeout", 't')];
+pub const STOP: &[Flag] = &[Flag::int("timeout", 't')];
 pub const REMOVE: &[Flag] = &[
     Flag::switch("force", 'f'),
     Flag::switch("all", 'a'),
@@ -124,12 +124,7 @@ fn ids(args: &Args) -> Result<&[String], Fatal> {
 
 pub fn stop(view: &View, words: Vec<String>) -> Result<ExitCode, Fatal> {
     let args = Args::parse(words, STOP, false)?;
-    let grace = match args.value("timeout") {
-        None => 0,
-        Some(text) => text
-            .parse()
-            .map_err(|_| format!("invalid value {text:?} for flag -timeout: parse error"))?,
-    };
+    let grace = args.count("timeout").unwrap_or(0);
     for id in ids(&args)? {
         end(view.container(id)?, grace)?;
         print(&format!("{id}\n"))?;

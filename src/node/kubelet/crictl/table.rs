@@ -3,26 +3,7 @@
 /// Columns at least 20 characters wide, three spaces apart (cri-tools 1.32
 /// `cmd/crictl/display.go`).
 pub fn table(rows: &[Vec<String>]) -> String {
-    let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
-    let widths: Vec<usize> = (0..columns)
-        .map(|column| {
-            let cells = rows.iter().filter_map(|row| row.get(column));
-            let longest = cells.map(|cell| cell.chars().count()).max().unwrap_or(0);
-            (longest + 3).max(20)
-        })
-        .collect();
-    let mut text = String::new();
-    for row in rows {
-        for (column, cell) in row.iter().enumerate() {
-            text.push_str(cell);
-            if column + 1 < row.len() {
-                let pad = widths[column] - cell.chars().count();
-                text.extend(std::iter::repeat_n(' ', pad));
-            }
-        }
-        text.push('\n');
-    }
-    text
+    go::tabwriter::Layout::spaces(20, 3).table(rows)
 }
 
 /// How long ago in words (docker/go-units 0.5 `duration.go`).

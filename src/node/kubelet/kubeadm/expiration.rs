@@ -107,23 +107,7 @@ fn date(seconds: i64) -> String {
 
 /// Columns at least 10 characters wide, three spaces apart.
 fn columns(rows: &[Vec<String>]) -> String {
-    let count = rows.first().map_or(0, Vec::len);
-    let width = |column: usize| {
-        let longest = rows.iter().map(|row| row[column].len()).max().unwrap_or(0);
-        (longest + 3).max(10)
-    };
-    let widths: Vec<usize> = (0..count).map(width).collect();
-    let line = |row: &Vec<String>| {
-        let (last, others) = row.split_last().expect("a table has columns");
-        let mut line: String = others
-            .iter()
-            .zip(&widths)
-            .map(|(cell, width)| format!("{cell:width$}"))
-            .collect();
-        line.push_str(last);
-        line + "\n"
-    };
-    rows.iter().map(line).collect()
+    go::tabwriter::Layout::spaces(10, 3).table(rows)
 }
 
 /// The expiry time of each certificate in `kinds`.

@@ -1,18 +1,18 @@
 //! The command line of `kubeadm`, as pflag reads it.
 
+use go::pflag::{Flag, FlagSet, Kind};
+
 /// Where kubeadm keeps certificates.
 const PKI: &str = "/etc/kubernetes/pki";
 
-/// Flags with a value, and the short forms of two.
-const WITH_VALUE: [&str; 6] = [
-    "--cert-dir",
-    "--config",
-    "--kubeconfig",
-    "--kubernetes-version",
-    "--output",
-    "--v",
+const FLAGS: &[Flag] = &[
+    Flag::new("config", Kind::Text, "", ""),
+    Flag::new("kubeconfig", Kind::Text, "", ""),
+    Flag::new("kubernetes-version", Kind::Text, "", ""),
+    Flag::new("cert-dir", Kind::Text, PKI, ""),
+    Flag::new("output", Kind::Text, "", "").short('o'),
+    Flag::new("v", Kind::Level, "", "").short('v'),
 ];
-const SHORT: [(&str, &str); 2] = [("-o", "--output"), ("-v", "--v")];
 
 /// The parsed command line.
 #[derive(Debug, Default)]
@@ -33,78 +33,27 @@ pub struct Line {
 
 impl Line {
     pub fn parse(words: &[String]) -> Self {
-        let mut line = Self::default();
-        let mut rest = words.iter().map(String::as_str);
-        while let Some(word) = rest.next() {
-            if !word.starts_with('-') || word == "-" {
-                line.plain.push(word.to_owned());
-                continue;
-            }
-            if matches!(word, "-h" | "--help") {
-                line.wants_help = true;
-                continue;
-            }
-            let outcome = match named(word) {
-                Ok((name, behind)) => match behind.or_else(|| rest.next()) {
-                    Some(value) => line.set(name, value),
-                    None => Err(needs_argument(word)),
-                },
-                Err(unknown) => Err(unknown),
-            };
-            if let Err(trouble) = outcome {
-                line.trouble.get_or_insert(trouble);
-            }
+        let mut flags = FlagSet::new(FLAGS, &[]).allow_underscores();
+        // The command is found first, so that it is known even if a flag is wrong.
+        let (mut plain, mut rest) = (Vec::new(), words.to_vec());
+        while let Some(at) = go::cobra::first_argument(&flags, &rest) {
+            plain.push(rest.remove(at));
         }
-        line
-    }
-
-    fn set(&mut self, name: &str, value: &str) -> Result<(), String> {
-        match name {
-            "--output" => value.clone_into(&mut self.output),
-            "--kubernetes-version" => self.kubernetes_version = Some(value.to_owned()),
-            "--kubeconfig" => self.kubeconfig = Some(value.to_owned()),
-            "--config" => self.has_config = true,
-            "--cert-dir" if value.trim_end_matches('/') != PKI => {
-                return Err(format!("--cert-dir: kubedrill only supports {PKI}"));
-            }
-            "--v" if value.parse::<i32>().is_err() => {
-                return Err(format!(
-                    "invalid argument {value:?} for \"-v, --v\" flag: strconv.ParseInt: parsing \
-                     {value:?}: invalid syntax"
-                ));
-            }
-            _ => {}
+        let mut trouble = flags.parse(&rest).err();
+        plain.extend(flags.text_args());
+        if flags.text("cert-dir").trim_end_matches('/') != PKI {
+            trouble = Some(format!("--cert-dir: kubedrill only supports {PKI}"));
         }
-        Ok(())
-    }
-}
-
-/// A flag's long name, and its value if that is in the same word.
-fn named(word: &str) -> Result<(&'static str, Option<&str>), String> {
-    if word.starts_with("--") {
-        let (name, value) = match word.split_once('=') {
-            Some((name, value)) => (name, Some(value)),
-            None => (word, None),
-        };
-        let known = WITH_VALUE.into_iter().find(|known| *known == name);
-        return known
-            .map(|name| (name, value))
-            .ok_or_else(|| format!("unknown flag: {name}"));
-    }
-    for (short, name) in SHORT {
-        if let Some(value) = word.strip_prefix(short) {
-            let value = value.strip_prefix('=').unwrap_or(value);
-            return Ok((name, Some(value).filter(|value| !value.is_empty())));
+        let given = |name| flags.changed(name).then(|| flags.text(name).to_owned());
+        Self {
+            plain,
+            wants_help: flags.boolean("help"),
+            output: flags.text("output").to_owned(),
+            kubernetes_version: given("kubernetes-version"),
+            kubeconfig: given("kubeconfig"),
+            has_config: flags.changed("config"),
+            trouble,
         }
-    }
-    let letter = word.chars().nth(1).unwrap_or('-');
-    Err(format!("unknown shorthand flag: {letter:?} in {word}"))
-}
-
-fn needs_argument(word: &str) -> String {
-    match word.strip_prefix('-').filter(|rest| !rest.starts_with('-')) {
-        Some(letter) => format!("flag needs an argument: '{letter}' in {word}"),
-        None => format!("flag needs an argument: {word}"),
     }
 }
 

@@ -58,7 +58,7 @@ impl Worker {
             kube_seconds(wait)
         );
         // The line that people look for with `journalctl -u kubelet`.
-        crate::log::error(
+        go::klog::error_s(
             "Error syncing pod, skipping",
             &[
                 (

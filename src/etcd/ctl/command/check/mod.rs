@@ -17,8 +17,8 @@ use super::{failed, prefix_range};
 use crate::client::{self, CallOptions, Client, Config, Retry, RpcError};
 use crate::exit::{Exit, Outcome, code};
 use crate::flags::Invocation;
-use crate::go::quote::quote;
 use crate::print;
+use go::quote;
 
 /// How long cleaning up may take.
 const CLEAN_UP: Duration = Duration::from_secs(30);

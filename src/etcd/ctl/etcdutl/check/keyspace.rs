@@ -144,7 +144,7 @@ fn pair(kv: &KeyValue, main: i64, compacted: i64, last: Option<Last>) -> Option<
 }
 
 fn shown_key(key: &[u8]) -> String {
-    crate::go::quote::quote(key)
+    go::quote(key)
 }
 
 #[cfg(test)]

@@ -52,12 +52,7 @@ fn start(program: &str, words: &[String], response: &Response) {
             });
         }
         Err(error) => {
-            let why = match (error.kind(), program.contains('/')) {
-                (std::io::ErrorKind::NotFound, false) => {
-                    format!("exec: {program:?}: executable file not found in $PATH")
-                }
-                _ => format!("fork/exec {program}: {}", go::errno(&error)),
-            };
+            let why = go::os::exec_error(program.as_bytes(), &error);
             let _ = std::io::Write::write_all(&mut std::io::stderr(), why.as_bytes());
             exit(1);
         }

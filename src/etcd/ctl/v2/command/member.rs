@@ -108,7 +108,7 @@ pub fn add(context: &Context) -> Result<(), End> {
                 .map(move |url| format!("{shown}={url}"))
         })
         .collect();
-    let quote = |text: &str| crate::go::quote::quote(text.as_bytes());
+    let quote = |text: &str| go::quote(text.as_bytes());
     say!(
         "\nETCD_NAME={}\nETCD_INITIAL_CLUSTER={}\nETCD_INITIAL_CLUSTER_STATE=\"existing\"",
         quote(name),

@@ -92,7 +92,10 @@ impl<'a> Reader<'a> {
     fn unexpected<T>(&self, context: &str) -> Result<T, String> {
         Err(match self.peek() {
             None => "unexpected EOF".to_owned(),
-            Some(found) => format!("invalid character {} {context}", quoted(found)),
+            Some(found) => format!(
+                "invalid character {} {context}",
+                go::strconv::quote_char(found)
+            ),
         })
     }
 
@@ -251,17 +254,6 @@ impl<'a> Reader<'a> {
         }
         self.at += 1;
         Ok(Kind::Object(fields))
-    }
-}
-
-/// A character in Go's quotes.
-fn quoted(found: char) -> String {
-    match found {
-        '\'' => "'\\''".to_owned(),
-        '"' => "'\"'".to_owned(),
-        '\n' | '\r' | '\t' => format!("'{}'", found.escape_debug()),
-        '\0'..='\x1f' => format!("'\\x{:02x}'", u32::from(found)),
-        other => format!("'{}'", other.escape_debug()),
     }
 }
 

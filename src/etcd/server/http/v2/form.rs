@@ -57,11 +57,9 @@ impl Form {
 
     /// A field as `strconv.ParseBool` reads it; false if it is not there.
     pub(super) fn bool(&self, name: &str) -> Result<bool, ()> {
-        match self.get(name) {
-            None | Some(b"0" | b"f" | b"F" | b"false" | b"FALSE" | b"False") => Ok(false),
-            Some(b"1" | b"t" | b"T" | b"true" | b"TRUE" | b"True") => Ok(true),
-            Some(_) => Err(()),
-        }
+        self.get(name)
+            .map_or(Ok(false), go::strconv::parse_bool)
+            .map_err(drop)
     }
 
     /// A field as `strconv.ParseUint` reads it; 0 if it is not there.
@@ -69,13 +67,7 @@ impl Form {
         let Some(value) = self.get(name) else {
             return Ok(0);
         };
-        if value.is_empty() || !value.iter().all(u8::is_ascii_digit) {
-            return Err(());
-        }
-        std::str::from_utf8(value)
-            .map_err(drop)?
-            .parse()
-            .map_err(drop)
+        go::strconv::parse_u64(value, 10).map_err(drop)
     }
 }
 

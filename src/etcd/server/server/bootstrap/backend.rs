@@ -32,11 +32,11 @@ impl Backend {
         if size - in_use < threshold {
             crate::info!("etcdserver/server.go:2872", "Skipping defragmentation",
                 "current-db-size-bytes" => size,
-                "current-db-size" => crate::size::bytes(size),
+                "current-db-size" => go::humanize::bytes(size),
                 "current-db-size-in-use-bytes" => in_use,
-                "current-db-size-in-use" => crate::size::bytes(in_use),
+                "current-db-size-in-use" => go::humanize::bytes(in_use),
                 "experimental-bootstrap-defrag-threshold-bytes" => threshold,
-                "experimental-bootstrap-defrag-threshold" => crate::size::bytes(threshold));
+                "experimental-bootstrap-defrag-threshold" => go::humanize::bytes(threshold));
             return Ok(opened);
         }
         let new = RefCell::new(None);
@@ -106,9 +106,9 @@ impl Backend {
         let opened = Self::open(config, paths)?;
         let (size, in_use) = (opened.db.size_bytes(), opened.db.in_use_bytes());
         crate::info!("etcdserver/server.go:524", "recovered v3 backend from snapshot",
-            "backend-size-bytes" => size, "backend-size" => crate::size::bytes(size),
+            "backend-size-bytes" => size, "backend-size" => go::humanize::bytes(size),
             "backend-size-in-use-bytes" => in_use,
-            "backend-size-in-use" => crate::size::bytes(in_use));
+            "backend-size-in-use" => go::humanize::bytes(in_use));
         Ok(opened)
     }
 }

@@ -2,18 +2,68 @@
 //! annotation by which `apply` knows what it sent the last time.
 
 use crate::client::MERGE_PATCH;
+use crate::command::{Action, Arguments, Command};
 use crate::cx::{Cx, put, say};
 use crate::error::{Error, Outcome, fail};
-use crate::flags::usage;
+use crate::flags::{self, usage};
 use crate::mapping;
 use crate::print::{DryRun, Results, dry_run, with_dry_run};
 use crate::source::{self, Item, Wanted};
 use crate::verbs::LAST_APPLIED;
 use crate::verbs::edit::{chosen, open_editor, uncommented};
-use kube_api::gofmt::json_compact;
+use go::pflag::{Flag, Kind};
 use kube_api::object::{annotation, list};
 use kube_api::request::Target;
 use serde_json::{Value, json};
+
+#[rustfmt::skip]
+pub static EDIT_LAST_APPLIED: Command = Command {
+    path: "apply edit-last-applied",
+    about: "Edit latest last-applied-configuration annotations of a resource/object",
+    usage: "(RESOURCE/NAME | -f FILENAME)",
+    flags: &[flags::PRINTING, flags::FILES, &[
+        flags::FIELD_MANAGER.default("kubectl-client-side-apply"), flags::RECORD, flags::VALIDATE,
+        flags::WINDOWS_LINE_ENDINGS,
+    ]],
+    examples: &[
+        ("Edit a Deployment's last applied configuration", "apply edit-last-applied deployment/web"),
+    ],
+    action: Action::Run(|cx| Box::pin(edit(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static SET_LAST_APPLIED: Command = Command {
+    path: "apply set-last-applied",
+    about: "Set the last-applied-configuration annotation on a live object to match the contents of a file",
+    usage: "-f FILENAME",
+    flags: &[flags::PRINTING, &[
+        flags::DRY_RUN, flags::FILENAME,
+        Flag::new("create-annotation", Kind::Bool, "false", "Create the annotation if the object doesn't have it."),
+    ]],
+    examples: &[
+        ("Record a file as the last applied configuration", "apply set-last-applied -f web.yaml"),
+        ("Do the same for an object that wasn't created by 'apply'", "apply set-last-applied -f web.yaml --create-annotation=true"),
+    ],
+    action: Action::Run(|cx| Box::pin(set(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static VIEW_LAST_APPLIED: Command = Command {
+    path: "apply view-last-applied",
+    about: "View the latest last-applied-configuration annotations of a resource/object",
+    usage: "(TYPE [NAME | -l label] | TYPE/NAME | -f FILENAME)",
+    flags: &[flags::FILES, &[
+        flags::ALL, flags::OUTPUT.default("yaml"), flags::SELECTOR,
+    ]],
+    examples: &[
+        ("Show a Deployment's last applied configuration", "apply view-last-applied deployment/web"),
+    ],
+    arguments: Arguments::Objects(&[]),
+    action: Action::Run(|cx| Box::pin(view(cx))),
+    ..Command::EMPTY
+};
 
 const HEAD: &str = "# Please edit the 'last-applied-configuration' annotations below.\n# Lines beginning with a '#' will be ignored, and an empty file will abort the edit.\n#\n";
 
@@ -26,7 +76,7 @@ fn applied(object: &Value) -> Option<Value> {
 ///
 /// # Errors
 /// The command line's, the server's.
-pub async fn view(cx: &Cx) -> Outcome {
+async fn view(cx: &Cx) -> Outcome {
     if cx.bool("all") {
         // Google's knows the flag and never takes it.
         return fail("setting 'all' parameter but found a non empty selector. ");
@@ -46,15 +96,15 @@ pub async fn view(cx: &Cx) -> Outcome {
                 return fail(format!(
                     "error when no last-applied-configuration annotation found on resource: {}\n {}: <nil>",
                     item.name,
-                    kube_api::gofmt::quote(&item.source)
+                    go::quote(&item.source)
                 ));
             }
         }
     }
     for value in found {
         match cx.text("output") {
-            "json" => put(&kube_api::gofmt::json_indented(&value, "  "))?,
-            "yaml" => put(&kube_api::yaml::to_string(&value))?,
+            "json" => put(&go::json::indented(&value, "  "))?,
+            "yaml" => put(&go::yaml::to_string(&value))?,
             other => {
                 return usage(
                     "apply view-last-applied",
@@ -70,7 +120,7 @@ pub async fn view(cx: &Cx) -> Outcome {
 
 /// Writes the annotation and nothing else; the object after it.
 async fn annotate(cx: &Cx, item: &Item, value: &Value, dry_run: DryRun) -> Outcome<Value> {
-    let patch = json!({"metadata": {"annotations": {LAST_APPLIED: json_compact(value)}}});
+    let patch = json!({"metadata": {"annotations": {LAST_APPLIED: go::json::compact(value)}}});
     let manager = if cx.flags.has("field-manager") {
         cx.text("field-manager")
     } else {
@@ -80,14 +130,16 @@ async fn annotate(cx: &Cx, item: &Item, value: &Value, dry_run: DryRun) -> Outco
         .with_some("fieldManager", manager)
         .finish();
     let client = cx.client()?;
-    client.patch(&path, MERGE_PATCH, json_compact(&patch)).await
+    client
+        .patch(&path, MERGE_PATCH, go::json::compact(&patch))
+        .await
 }
 
 /// Runs `kubectl apply set-last-applied`.
 ///
 /// # Errors
 /// The command line's, the server's, an object without the annotation.
-pub async fn set(cx: &Cx) -> Outcome {
+async fn set(cx: &Cx) -> Outcome {
     let results = Results::new(cx)?;
     let dry_run = dry_run(cx)?;
     if !cx.flags.given("filename") {
@@ -126,7 +178,7 @@ pub async fn set(cx: &Cx) -> Outcome {
 ///
 /// # Errors
 /// The command line's, the server's, the editor's.
-pub async fn edit(cx: &Cx) -> Outcome {
+async fn edit(cx: &Cx) -> Outcome {
     let results = Results::new(cx)?;
     let mut old: Vec<Value> = chosen(cx)
         .await?
@@ -144,9 +196,9 @@ pub async fn edit(cx: &Cx) -> Outcome {
     };
     let as_json = cx.text("output") == "json";
     let (head, mut body) = if as_json {
-        ("", kube_api::gofmt::json_pretty(&shown))
+        ("", go::json::pretty(&shown))
     } else {
-        (HEAD, kube_api::yaml::to_string(&shown))
+        (HEAD, go::yaml::to_string(&shown))
     };
     let mut problem = String::new();
     let (edited, path) = loop {
@@ -159,7 +211,7 @@ pub async fn edit(cx: &Cx) -> Outcome {
             );
             return fail("Edit cancelled, no valid changes were saved.");
         }
-        let why = match kube_api::yaml::parse_one(&text) {
+        let why = match go::yaml::parse_one(&text) {
             Ok(edited) => break (edited, path),
             Err(e) => e.to_string().replace('\n', "\n# "),
         };

@@ -5,20 +5,51 @@
 mod last_applied;
 mod prune;
 
-pub use last_applied::{edit, set, view};
-
 use super::LAST_APPLIED;
 use super::create::{creation_target, save_config};
 use crate::client::{APPLY_PATCH, MERGE_PATCH, STRATEGIC_PATCH};
+use crate::command::{Action, Command};
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
-use crate::flags::usage;
+use crate::flags::{self, usage};
 use crate::print::{DryRun, Results, dry_run, with_dry_run};
 use crate::record::record;
 use crate::source::{self, Item};
+use go::pflag::{Flag, Kind};
 use kube_api::object::{annotation, text};
 use kube_api::request::Target;
 use serde_json::{Value, json};
+
+#[rustfmt::skip]
+pub static APPLY: Command = Command {
+    path: "apply",
+    about: "Apply a configuration to a resource by file name or stdin",
+    usage: "(-f FILENAME | -k DIRECTORY)",
+    flags: &[flags::PRINTING, flags::FILES, &[
+        flags::CASCADE, flags::DRY_RUN, flags::FIELD_MANAGER, flags::FORCE_CONFLICTS,
+        flags::GRACE_PERIOD, flags::RECORD, flags::SELECTOR, flags::SERVER_SIDE,
+        flags::SUBRESOURCE, flags::TIMEOUT, flags::VALIDATE, flags::WAIT,
+        Flag::new("all", Kind::Bool, "false", "With --prune, consider all objects regardless of their labels."),
+        Flag::new("force", Kind::Bool, "false", "Delete and recreate an object if it can't be patched."),
+        Flag::new("openapi-patch", Kind::Bool, "true", flags::NO_EFFECT),
+        Flag::new("overwrite", Kind::Bool, "true", "Use the file's value if it conflicts with the live object."),
+        Flag::new("prune", Kind::Bool, "false", "Delete previously applied objects that are no longer in the files. Requires --selector or --all."),
+        Flag::new("prune-allowlist", Kind::Array, "", "A type to prune instead of the default ones, as GROUP/VERSION/KIND, e.g. core/v1/Pod. Can be repeated."),
+    ]],
+    examples: &[
+        ("Create or update the objects in a file", "apply -f web.yaml"),
+        ("Validate a directory of manifests on the server", "apply -f manifests/ --dry-run=server"),
+        ("Read the manifest from standard input", "apply -f -"),
+        ("Also delete objects that have been removed from the files", "apply --prune -f manifests/ -l app=web"),
+    ],
+    children: &[
+        &last_applied::EDIT_LAST_APPLIED,
+        &last_applied::SET_LAST_APPLIED,
+        &last_applied::VIEW_LAST_APPLIED,
+    ],
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
 
 /// How often a patch that lost a race is computed anew.
 const MOST_TRIES: usize = 5;
@@ -27,7 +58,7 @@ const MOST_TRIES: usize = 5;
 ///
 /// # Errors
 /// The command line's, the server's.
-pub async fn run(cx: &Cx) -> Outcome {
+async fn run(cx: &Cx) -> Outcome {
     if !cx.args().is_empty() {
         return usage(
             "apply",
@@ -128,7 +159,7 @@ async fn server_side(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<(Value, &
             },
         )
         .finish();
-    let body = kube_api::gofmt::json_compact(&item.object);
+    let body = go::json::compact(&item.object);
     match cx.client()?.patch(&path, APPLY_PATCH, body).await {
         Ok(object) => Ok((object, "serverside-applied")),
         Err(e) if e.is_conflict() => fail(format!(
@@ -184,7 +215,7 @@ fn explain_get(item: &Item, e: Error) -> Error {
     let words = format!(
         "error when retrieving current configuration of:\n{}\nfrom server for: {}:",
         describe(item),
-        kube_api::gofmt::quote(&item.source)
+        go::quote(&item.source)
     );
     match e {
         Error::Status(mut status) => {
@@ -208,10 +239,10 @@ fn describe(item: &Item) -> String {
 fn explain_patch(item: &Item, patch: &Value, e: Error) -> Error {
     match e {
         Error::Status(mut status) => {
-            let source = kube_api::gofmt::quote(&item.source);
+            let source = go::quote(&item.source);
             let message = format!(
                 "error when applying patch:\n{}\nto:\n{}\nfor: {source}: error when patching {source}: {}",
-                kube_api::gofmt::json_compact(patch),
+                go::json::compact(patch),
                 describe(item),
                 text(&status, "message")
             );
@@ -279,7 +310,7 @@ async fn patch_existing(
     };
     let after = cx
         .client()?
-        .patch(&path, media_type, kube_api::gofmt::json_compact(&patch))
+        .patch(&path, media_type, go::json::compact(&patch))
         .await
         .map_err(|e| {
             if e.is_conflict() {

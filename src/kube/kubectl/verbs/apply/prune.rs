@@ -5,7 +5,7 @@
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
 use crate::mapping::{self, Res};
-use crate::print::{DryRun, Results, klog};
+use crate::print::{DryRun, Results};
 use crate::source::{self, Item};
 use crate::verbs::LAST_APPLIED;
 use crate::verbs::delete;
@@ -74,10 +74,7 @@ pub(super) async fn allowed(cx: &Cx) -> Outcome<Vec<Res>> {
             group => format!("{group}/{version}"),
         };
         let missing = |_| {
-            let (version, kind) = (
-                kube_api::gofmt::quote(&api_version),
-                kube_api::gofmt::quote(kind),
-            );
+            let (version, kind) = (go::quote(&api_version), go::quote(kind));
             Error::Message(format!("no matches for kind {kind} in version {version}"))
         };
         let object = json!({"apiVersion": api_version, "kind": kind});
@@ -97,7 +94,7 @@ pub(super) async fn prune(
     let kinds = if allowed.is_empty() {
         eprintln!(
             "{} Deprecated: kubectl apply will no longer prune non-namespaced resources by default when used with the --namespace flag in a future release. To preserve the current behaviour, list the resources you want to target explicitly in the --prune-allowlist flag.",
-            klog('W', "prune.go:71")
+            go::klog::header('W', "prune.go:71")
         );
         USUAL.iter().map(|res| Res::clone(res)).collect()
     } else {

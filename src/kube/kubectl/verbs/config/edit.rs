@@ -1,16 +1,70 @@
 //! Changing kubeconfig files: where an entry lives, and the commands that move whole
 //! entries about.
 
-use crate::commands;
+use crate::command::{Action, Arguments, Command};
 use crate::cx::{Cx, put, say};
 use crate::error::{Outcome, fail};
 use crate::files::{Kubeconfig, write_whole};
 use crate::flags::usage;
-use kube_api::gofmt::quote;
+use go::quote;
 use kube_api::kubeconfig::{self, Section};
 use kube_api::object::text;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
+
+#[rustfmt::skip]
+pub static DELETE_CLUSTER: Command = Command {
+    path: "config delete-cluster",
+    about: "Delete the specified cluster from the kubeconfig",
+    usage: "NAME",
+    arguments: Arguments::Entry(Section::Clusters),
+    action: Action::Local(|cx| delete(cx, &super::load(cx)?, Section::Clusters)),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static DELETE_CONTEXT: Command = Command {
+    path: "config delete-context",
+    about: "Delete the specified context from the kubeconfig",
+    usage: "NAME",
+    arguments: Arguments::Entry(Section::Contexts),
+    action: Action::Local(|cx| delete(cx, &super::load(cx)?, Section::Contexts)),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static DELETE_USER: Command = Command {
+    path: "config delete-user",
+    about: "Delete the specified user from the kubeconfig",
+    usage: "NAME",
+    arguments: Arguments::Entry(Section::Users),
+    action: Action::Local(|cx| delete(cx, &super::load(cx)?, Section::Users)),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static RENAME_CONTEXT: Command = Command {
+    path: "config rename-context",
+    about: "Rename a context from the kubeconfig file",
+    usage: "CONTEXT_NAME NEW_NAME",
+    arguments: Arguments::Entry(Section::Contexts),
+    action: Action::Local(|cx| rename(cx, &super::load(cx)?)),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static USE_CONTEXT: Command = Command {
+    path: "config use-context",
+    aliases: &["use"],
+    about: "Set the current-context in a kubeconfig file",
+    usage: "CONTEXT_NAME",
+    examples: &[
+        ("Switch to another context", "config use-context kubernetes-admin@kubernetes"),
+    ],
+    arguments: Arguments::Entry(Section::Contexts),
+    action: Action::Local(|cx| use_context(cx, &super::load(cx)?)),
+    ..Command::EMPTY
+};
 
 /// The file for what has no place yet: the first that is there, otherwise the last.
 pub(super) fn default_file(config: &Kubeconfig) -> PathBuf {
@@ -52,7 +106,7 @@ pub(super) fn change(path: &Path, edit: impl FnOnce(&mut Value) -> Outcome) -> O
     if value == before {
         return Ok(());
     }
-    write_whole(path, kube_api::yaml::to_string(&value).as_bytes())
+    write_whole(path, go::yaml::to_string(&value).as_bytes())
 }
 
 /// Puts an entry into its file. Files that it names lie relative to that one, if below it.
@@ -90,11 +144,11 @@ pub(super) fn loosen(config: &Kubeconfig, shown: &mut Value) -> Outcome {
 
 /// The wrong number of arguments: Google's prints its help, too.
 pub(super) fn unexpected<T>(cx: &Cx, words: &str) -> Outcome<T> {
-    put(&commands::help_of(cx.command))?;
+    put(&super::help(cx))?;
     fail(format!("{words} args: [{}]", cx.args().join(" ")))
 }
 
-pub(super) fn use_context(cx: &Cx, config: &Kubeconfig) -> Outcome {
+fn use_context(cx: &Cx, config: &Kubeconfig) -> Outcome {
     let [name] = cx.args() else {
         return unexpected(cx, "Unexpected");
     };
@@ -111,7 +165,7 @@ pub(super) fn use_context(cx: &Cx, config: &Kubeconfig) -> Outcome {
     say(format!("Switched to context {}.", quote(name)))
 }
 
-pub(super) fn rename(cx: &Cx, config: &Kubeconfig) -> Outcome {
+fn rename(cx: &Cx, config: &Kubeconfig) -> Outcome {
     let [old, new] = cx.args() else {
         return unexpected(cx, "Unexpected");
     };
@@ -145,12 +199,12 @@ pub(super) fn rename(cx: &Cx, config: &Kubeconfig) -> Outcome {
     say(format!("Context {} renamed to {}.", quote(old), quote(new)))
 }
 
-pub(super) fn delete(cx: &Cx, config: &Kubeconfig, section: Section) -> Outcome {
+fn delete(cx: &Cx, config: &Kubeconfig, section: Section) -> Outcome {
     let [name] = cx.args() else {
         if section == Section::Users {
             return usage(cx.command, "user to delete is required");
         }
-        return put(&commands::help_of(cx.command));
+        return put(&super::help(cx));
     };
     let shown = default_file(config);
     if kubeconfig::entry(&config.merged, section, name).is_none() {

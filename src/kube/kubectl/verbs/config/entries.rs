@@ -2,15 +2,93 @@
 
 use super::edit::{put_entry, unexpected};
 use super::embed;
+use crate::command::{Action, Arguments, Command};
 use crate::cx::{Cx, say};
 use crate::error::{Error, Outcome, fail};
 use crate::files::Kubeconfig;
-use kube_api::gofmt::quote;
+use go::pflag::{Flag, Kind};
+use go::quote;
 use kube_api::kubeconfig::{self, Section};
 use kube_api::object::{list, text};
 use serde_json::{Map, Value, json};
 
-pub(super) fn context(cx: &Cx, config: &Kubeconfig) -> Outcome {
+const EMBED_CERTS_FLAG: Flag = Flag::new(
+    "embed-certs",
+    Kind::Bool,
+    "false",
+    "Embed the files' contents in the kubeconfig instead of their paths.",
+);
+
+#[rustfmt::skip]
+pub static SET_CLUSTER: Command = Command {
+    path: "config set-cluster",
+    about: "Set a cluster entry in kubeconfig",
+    usage: "NAME [--server=server] [--certificate-authority=path/to/certificate/authority]",
+    flags: &[&[
+        EMBED_CERTS_FLAG,
+        Flag::new("certificate-authority", Kind::Text, "", "Path to the CA certificate used to verify the server."),
+        Flag::new("insecure-skip-tls-verify", Kind::Bool, "false", "Don't verify the server's certificate."),
+        Flag::new("proxy-url", Kind::Text, "", "The proxy URL to store in the cluster's kubeconfig entry."),
+        Flag::new("server", Kind::Text, "", "The address of the API server, as https://HOST:PORT."),
+        Flag::new("tls-server-name", Kind::Text, "", "The name to expect in the server's certificate. Defaults to the server's host name."),
+    ]],
+    examples: &[
+        ("Change a cluster's address and embed its CA certificate", "config set-cluster kubernetes --server=https://10.0.0.1:6443 --certificate-authority=/etc/kubernetes/pki/ca.crt --embed-certs"),
+    ],
+    action: Action::Local(|cx| cluster(cx, &super::load(cx)?)),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static SET_CONTEXT: Command = Command {
+    path: "config set-context",
+    about: "Set a context entry in kubeconfig",
+    usage: "[NAME | --current] [--cluster=cluster_nickname] [--user=user_nickname] [--namespace=namespace]",
+    flags: &[&[
+        Flag::new("cluster", Kind::Text, "", "The kubeconfig cluster that the context refers to."),
+        Flag::new("current", Kind::Bool, "false", "Change the current context instead of a named one."),
+        Flag::new("namespace", Kind::Text, "", "The context's default namespace."),
+        Flag::new("user", Kind::Text, "", "The kubeconfig user that the context refers to."),
+    ]],
+    examples: &[
+        ("Change the current context's namespace", "config set-context --current --namespace=shop"),
+        ("Create a context from an existing cluster and user", "config set-context jane@kubernetes --cluster=kubernetes --user=jane"),
+    ],
+    arguments: Arguments::Entry(Section::Contexts),
+    action: Action::Local(|cx| context(cx, &super::load(cx)?)),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static SET_CREDENTIALS: Command = Command {
+    path: "config set-credentials",
+    about: "Set a user entry in kubeconfig",
+    usage: "NAME [--client-certificate=path/to/certfile] [--client-key=path/to/keyfile] [--token=bearer_token]",
+    flags: &[&[
+        EMBED_CERTS_FLAG,
+        Flag::new("auth-provider", Kind::Text, "", "The authentication provider to store in the user's kubeconfig entry."),
+        Flag::new("auth-provider-arg", Kind::List, "", "Comma-separated key=value settings for the authentication provider."),
+        Flag::new("client-certificate", Kind::Text, "", "Path to the client certificate."),
+        Flag::new("client-key", Kind::Text, "", "Path to the client certificate's private key."),
+        Flag::new("exec-api-version", Kind::Text, "", "The API version that the credential plugin uses."),
+        Flag::new("exec-arg", Kind::List, "", "Comma-separated arguments for the credential plugin."),
+        Flag::new("exec-command", Kind::Text, "", "The credential plugin to store in the user's kubeconfig entry."),
+        Flag::new("exec-env", Kind::List, "", "Comma-separated key=value environment variables for the credential plugin."),
+        Flag::new("exec-interactive-mode", Kind::Text, "", "Whether the credential plugin may prompt for input: Never, IfAvailable or Always."),
+        Flag::new("exec-provide-cluster-info", Kind::Bool, "false", "Pass cluster information to the credential plugin."),
+        Flag::new("password", Kind::Text, "", "The password for basic authentication, which the API server no longer supports."),
+        Flag::new("token", Kind::Text, "", "The bearer token to authenticate with."),
+        Flag::new("username", Kind::Text, "", "The user name for basic authentication, which the API server no longer supports."),
+    ]],
+    examples: &[
+        ("Add a user with an embedded certificate and key", "config set-credentials jane --client-certificate=jane.crt --client-key=jane.key --embed-certs"),
+        ("Add a user with a token to a separate kubeconfig", "config set-credentials robot --token=TOKEN --kubeconfig=robot.conf"),
+    ],
+    action: Action::Local(|cx| user(cx, &super::load(cx)?)),
+    ..Command::EMPTY
+};
+
+fn context(cx: &Cx, config: &Kubeconfig) -> Outcome {
     let current = text(&config.merged, "current-context");
     let name = match cx.args() {
         [] if cx.bool("current") => current,
@@ -105,7 +183,7 @@ fn file_field(cx: &Cx, body: &mut Map<String, Value>, field: &str) -> Outcome {
     Ok(())
 }
 
-pub(super) fn cluster(cx: &Cx, config: &Kubeconfig) -> Outcome {
+fn cluster(cx: &Cx, config: &Kubeconfig) -> Outcome {
     let [name] = cx.args() else {
         return unexpected(cx, "Unexpected");
     };
@@ -135,7 +213,7 @@ pub(super) fn cluster(cx: &Cx, config: &Kubeconfig) -> Outcome {
     say(format!("Cluster {} set.", quote(name)))
 }
 
-pub(super) fn user(cx: &Cx, config: &Kubeconfig) -> Outcome {
+fn user(cx: &Cx, config: &Kubeconfig) -> Outcome {
     let [name] = cx.args() else {
         return unexpected(cx, "unexpected");
     };
@@ -178,7 +256,7 @@ fn pairs<'a>(cx: &'a Cx, flag: &str) -> Outcome<Vec<(&'a str, Option<&'a str>)>>
 }
 
 fn unexpected_pair<T>(cx: &Cx, flag: &str, word: &str) -> Outcome<T> {
-    crate::cx::put(&crate::commands::help_of(cx.command))?;
+    crate::cx::put(&super::help(cx))?;
     fail(format!("invalid {flag} format: {word}"))
 }
 

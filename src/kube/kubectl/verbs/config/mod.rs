@@ -6,45 +6,126 @@ mod edit;
 mod entries;
 mod property;
 
+use crate::command::{Action, Command};
 use crate::cx::{Cx, put, say};
 use crate::error::{Error, Outcome, fail};
 use crate::files::{self, Kubeconfig};
-use crate::flags::usage;
+use crate::flags::{self, usage};
 use crate::print::Format;
 use crate::print::tabwriter::LIST;
+use go::pflag::{Flag, Kind};
 use kube_api::kubeconfig::{self, Section};
 use kube_api::object::{list, text};
 use serde_json::{Map, Value};
 
-/// Runs a subcommand of `config`.
-///
-/// # Errors
-/// The command line's, unreadable or unwritable files.
-pub async fn run(cx: &Cx) -> Outcome {
-    // A file that is not there yet is an empty one.
-    let config = files::load_kubeconfig(&cx.flags, true)?;
-    match cx.command {
-        "config view" => view(cx, &config),
-        "config current-context" => match current(&config) {
-            "" => fail("current-context is not set"),
-            name => say(name),
-        },
-        "config get-contexts" => get_contexts(cx, &config),
-        "config get-clusters" => names(&config, Section::Clusters, "NAME"),
-        "config get-users" => names(&config, Section::Users, "NAME"),
-        "config use-context" => edit::use_context(cx, &config),
-        "config set-context" => entries::context(cx, &config),
-        "config set-cluster" => entries::cluster(cx, &config),
-        "config set-credentials" => entries::user(cx, &config),
-        "config rename-context" => edit::rename(cx, &config),
-        "config delete-context" => edit::delete(cx, &config, Section::Contexts),
-        "config delete-cluster" => edit::delete(cx, &config, Section::Clusters),
-        "config delete-user" => edit::delete(cx, &config, Section::Users),
-        "config set" => property::set(cx, &config),
-        "config unset" => property::unset(cx, &config),
-        other => fail(format!(
-            "'kubectl {other}' is not supported by this kubectl"
-        )),
+#[rustfmt::skip]
+pub static CONFIG: Command = Command {
+    path: "config",
+    about: "Modify kubeconfig files",
+    examples: &[
+        ("List the contexts and mark the current one", "config get-contexts"),
+        ("Change the default namespace", "config set-context --current --namespace=kube-system"),
+    ],
+    children: &[
+        &CURRENT_CONTEXT,
+        &edit::DELETE_CLUSTER,
+        &edit::DELETE_CONTEXT,
+        &edit::DELETE_USER,
+        &GET_CLUSTERS,
+        &GET_CONTEXTS,
+        &GET_USERS,
+        &edit::RENAME_CONTEXT,
+        &property::SET,
+        &entries::SET_CLUSTER,
+        &entries::SET_CONTEXT,
+        &entries::SET_CREDENTIALS,
+        &property::UNSET,
+        &edit::USE_CONTEXT,
+        &VIEW,
+    ],
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static CURRENT_CONTEXT: Command = Command {
+    path: "config current-context",
+    about: "Display the current-context",
+    examples: &[
+        ("Show the current context", "config current-context"),
+    ],
+    action: Action::Local(|cx| current_context(&load(cx)?)),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static GET_CLUSTERS: Command = Command {
+    path: "config get-clusters",
+    about: "Display clusters defined in the kubeconfig",
+    action: Action::Local(|cx| names(&load(cx)?, Section::Clusters, "NAME")),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static GET_CONTEXTS: Command = Command {
+    path: "config get-contexts",
+    about: "Describe one or many contexts",
+    usage: "[(-o|--output=)name)]",
+    flags: &[&[
+        flags::NO_HEADERS,
+        Flag::new("output", Kind::Text, "", "Use 'name' to print only the names.").short('o'),
+    ]],
+    examples: &[
+        ("List only the names", "config get-contexts -o name"),
+    ],
+    action: Action::Local(|cx| get_contexts(cx, &load(cx)?)),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static GET_USERS: Command = Command {
+    path: "config get-users",
+    about: "Display users defined in the kubeconfig",
+    action: Action::Local(|cx| names(&load(cx)?, Section::Users, "NAME")),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static VIEW: Command = Command {
+    path: "config view",
+    about: "Display merged kubeconfig settings or a specified kubeconfig file",
+    usage: "[flags]",
+    flags: &[flags::PRINTING, &[
+        Flag::new("flatten", Kind::Bool, "false", "Inline the referenced files, so that the output is self-contained."),
+        Flag::new("merge", Kind::Bool, "true", "Merge all kubeconfig files."),
+        Flag::new("minify", Kind::Bool, "false", "Show only the entries that the current context uses."),
+        Flag::new("raw", Kind::Bool, "false", "Show keys and certificates instead of redacting them."),
+    ]],
+    examples: &[
+        ("Show only the entries that the current context uses", "config view --minify"),
+        ("Print one field of the unredacted configuration", "config view --raw -o jsonpath='{.users[0].name}'"),
+    ],
+    action: Action::Local(|cx| view(cx, &load(cx)?)),
+    ..Command::EMPTY
+};
+
+/// Loads the kubeconfig. A file that doesn't exist yet counts as empty.
+fn load(cx: &Cx) -> Outcome<Kubeconfig> {
+    files::load_kubeconfig(&cx.flags, true)
+}
+
+/// The help of the running subcommand, which some print after a usage error.
+fn help(cx: &Cx) -> String {
+    let command = CONFIG
+        .children
+        .iter()
+        .find(|child| child.path == cx.command);
+    crate::command::help::of(command.unwrap_or(&&CONFIG))
+}
+
+fn current_context(config: &Kubeconfig) -> Outcome {
+    match current(config) {
+        "" => fail("current-context is not set"),
+        name => say(name),
     }
 }
 
@@ -81,7 +162,7 @@ fn view(cx: &Cx, config: &Kubeconfig) -> Outcome {
         }
     }
     match Format::from_flags(cx, false)? {
-        Format::Plain => put(&kube_api::yaml::to_string(&shown)),
+        Format::Plain => put(&go::yaml::to_string(&shown)),
         other => put(&other.render(cx, &shown)?),
     }
 }

@@ -1,14 +1,38 @@
 //! `kubectl config set`, `unset`: single values by their path.
 
 use super::edit::{change, default_file, home, unexpected};
+use crate::command::{Action, Command};
 use crate::cx::{Cx, say};
 use crate::error::{Error, Outcome, fail};
 use crate::files::Kubeconfig;
+use crate::flags;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use kube_api::gofmt::quote;
+use go::pflag::{Flag, Kind};
+use go::quote;
 use kube_api::kubeconfig::{self, Section};
 use serde_json::{Value, json};
+
+#[rustfmt::skip]
+pub static SET: Command = Command {
+    path: "config set",
+    about: "Set an individual value in a kubeconfig file",
+    usage: "PROPERTY_NAME PROPERTY_VALUE",
+    flags: &[&[
+        Flag::new("set-raw-bytes", Kind::Bool, "false", flags::NO_EFFECT),
+    ]],
+    action: Action::Local(|cx| set(cx, &super::load(cx)?)),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static UNSET: Command = Command {
+    path: "config unset",
+    about: "Unset an individual value in a kubeconfig file",
+    usage: "PROPERTY_NAME",
+    action: Action::Local(|cx| unset(cx, &super::load(cx)?)),
+    ..Command::EMPTY
+};
 
 const SECTIONS: [Section; 3] = [Section::Clusters, Section::Contexts, Section::Users];
 
@@ -85,14 +109,12 @@ impl<'p> Property<'p> {
 /// The text as the field's type.
 fn typed(cx: &Cx, field: &str, text: &str) -> Outcome<Value> {
     match field {
-        "insecure-skip-tls-verify" | "disable-compression" => match text {
-            "1" | "t" | "T" | "true" | "TRUE" | "True" => Ok(Value::from(true)),
-            "0" | "f" | "F" | "false" | "FALSE" | "False" => Ok(Value::Null),
-            _ => fail(format!(
-                "strconv.ParseBool: parsing {}: invalid syntax",
-                quote(text)
-            )),
-        },
+        "insecure-skip-tls-verify" | "disable-compression" => {
+            match go::strconv::parse_bool(text.as_bytes())? {
+                true => Ok(Value::from(true)),
+                false => Ok(Value::Null),
+            }
+        }
         data if data.ends_with("-data") && cx.bool("set-raw-bytes") => {
             Ok(Value::from(STANDARD.encode(text)))
         }
@@ -117,7 +139,7 @@ fn go_words(e: &base64::DecodeError, text: &str) -> String {
     format!("illegal base64 data at input byte {at}")
 }
 
-pub(super) fn set(cx: &Cx, config: &Kubeconfig) -> Outcome {
+fn set(cx: &Cx, config: &Kubeconfig) -> Outcome {
     let [path, new] = cx.args() else {
         return unexpected(cx, "Unexpected");
     };
@@ -156,7 +178,7 @@ pub(super) fn set(cx: &Cx, config: &Kubeconfig) -> Outcome {
     say(format!("Property {} set.", quote(path)))
 }
 
-pub(super) fn unset(cx: &Cx, config: &Kubeconfig) -> Outcome {
+fn unset(cx: &Cx, config: &Kubeconfig) -> Outcome {
     let [path] = cx.args() else {
         return unexpected(cx, "Unexpected");
     };

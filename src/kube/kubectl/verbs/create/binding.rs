@@ -1,17 +1,59 @@
 //! `create rolebinding`, `create clusterrolebinding`.
 
-use super::{begin, finish, one_name, required};
+use super::{begin, finish, one_name};
+use crate::command::{Action, Command};
 use crate::cx::Cx;
 use crate::error::{Outcome, fail};
+use crate::flags;
+use go::pflag::{Flag, Kind};
 use serde_json::{Value, json};
+
+const CLUSTERROLE_FLAG: Flag =
+    Flag::new("clusterrole", Kind::Text, "", "The ClusterRole to grant.");
+const USER_FLAG: Flag = Flag::new(
+    "user",
+    Kind::Array,
+    "",
+    "A user to grant the role to. Can be repeated.",
+);
+
+#[rustfmt::skip]
+pub static CLUSTERROLEBINDING: Command = Command {
+    path: "create clusterrolebinding",
+    about: "Create a cluster role binding for a particular cluster role",
+    usage: "NAME --clusterrole=NAME [--user=username] [--group=groupname] [--serviceaccount=namespace:serviceaccountname]",
+    flags: &[flags::PRINTING, flags::CREATING, &[
+        CLUSTERROLE_FLAG.required(), flags::GROUP, flags::SERVICEACCOUNT, USER_FLAG,
+    ]],
+    examples: &[
+        ("Grant a user a role across the cluster", "create clusterrolebinding jane-reads --clusterrole=view --user=jane"),
+        ("Grant it to a group and a service account", "create clusterrolebinding readers --clusterrole=view --group=dev --serviceaccount=default:robot"),
+    ],
+    action: Action::Run(|cx| Box::pin(binding(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static ROLEBINDING: Command = Command {
+    path: "create rolebinding",
+    about: "Create a role binding for a particular role or cluster role",
+    usage: "NAME --clusterrole=NAME|--role=NAME [--user=username] [--group=groupname] [--serviceaccount=namespace:serviceaccountname]",
+    flags: &[flags::PRINTING, flags::CREATING, &[
+        CLUSTERROLE_FLAG, flags::GROUP, flags::SERVICEACCOUNT, USER_FLAG,
+        Flag::new("role", Kind::Text, "", "The Role to grant, which must be in the same namespace."),
+    ]],
+    examples: &[
+        ("Grant a Role to a user", "create rolebinding jane-reads --role=pod-reader --user=jane -n shop"),
+        ("Grant a ClusterRole to a service account, in one namespace only", "create rolebinding robot-edits --clusterrole=edit --serviceaccount=shop:robot -n shop"),
+    ],
+    action: Action::Run(|cx| Box::pin(binding(cx))),
+    ..Command::EMPTY
+};
 
 const GROUP: &str = "rbac.authorization.k8s.io";
 
-pub(super) async fn binding(cx: &Cx) -> Outcome {
+async fn binding(cx: &Cx) -> Outcome {
     let cluster = cx.command == "create clusterrolebinding";
-    if cluster {
-        required(cx, &["clusterrole"])?;
-    }
     let name = one_name(cx)?;
     let cluster_role = cx.text("clusterrole");
     let role = if cluster { "" } else { cx.text("role") };

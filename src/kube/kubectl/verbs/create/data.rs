@@ -1,12 +1,128 @@
 //! `create configmap`, `create secret …`.
 
 use super::{begin, finish, one_name};
+use crate::command::{Action, Command};
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
+use crate::flags;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use go::pflag::{Flag, Kind};
 use serde_json::{Map, Value};
 use std::path::Path;
+
+const APPEND_HASH_FLAG: Flag = Flag::new(
+    "append-hash",
+    Kind::Bool,
+    "false",
+    "Append a hash of the contents to the name.",
+);
+const FROM_ENV_FILE_FLAG: Flag = Flag::new(
+    "from-env-file",
+    Kind::List,
+    "",
+    "A file of KEY=value lines. Can be repeated.",
+);
+const FROM_FILE_FLAG: Flag = Flag::new(
+    "from-file",
+    Kind::List,
+    "",
+    "A file to store under a key, as PATH or KEY=PATH. A directory adds each file in it. Can be repeated.",
+);
+const FROM_LITERAL_FLAG: Flag = Flag::new(
+    "from-literal",
+    Kind::Array,
+    "",
+    "A key and its value, as KEY=value. Can be repeated.",
+);
+
+#[rustfmt::skip]
+pub static CONFIGMAP: Command = Command {
+    path: "create configmap",
+    aliases: &["cm"],
+    about: "Create a config map from a local file, directory or literal value",
+    usage: "NAME [--from-file=[key=]source] [--from-literal=key1=value1]",
+    flags: &[flags::PRINTING, flags::CREATING, &[
+        APPEND_HASH_FLAG, FROM_ENV_FILE_FLAG, FROM_FILE_FLAG, FROM_LITERAL_FLAG,
+    ]],
+    examples: &[
+        ("Use literal keys and values", "create configmap app --from-literal=color=blue --from-literal=size=10"),
+        ("Store a file under its own name and under another key", "create configmap app --from-file=app.conf --from-file=main=app.conf"),
+        ("Create a key for each line of a file", "create configmap app --from-env-file=app.env"),
+    ],
+    action: Action::Run(|cx| Box::pin(configmap(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static SECRET: Command = Command {
+    path: "create secret",
+    about: "Create a secret using a specified subcommand",
+    examples: &[
+        ("Create a Secret from literal keys and values", "create secret generic db --from-literal=user=admin --from-literal=password=S3cret"),
+    ],
+    children: &[
+        &SECRET_DOCKER_REGISTRY,
+        &SECRET_GENERIC,
+        &SECRET_TLS,
+    ],
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static SECRET_DOCKER_REGISTRY: Command = Command {
+    path: "create secret docker-registry",
+    about: "Create a secret for use with a Docker registry",
+    usage: "NAME --docker-username=user --docker-password=password --docker-email=email",
+    flags: &[flags::PRINTING, flags::CREATING, &[
+        APPEND_HASH_FLAG,
+        Flag::new("docker-email", Kind::Text, "", "The email address of the registry account."),
+        Flag::new("docker-password", Kind::Text, "", "The password of the registry account."),
+        Flag::new("docker-server", Kind::Text, "https://index.docker.io/v1/", "The registry's address."),
+        Flag::new("docker-username", Kind::Text, "", "The user name of the registry account."),
+        Flag::new("from-file", Kind::List, "", "Read the credentials from a .dockerconfigjson file (or KEY=PATH) instead of the --docker flags."),
+    ]],
+    examples: &[
+        ("Store credentials for pulling images", "create secret docker-registry pull --docker-server=registry.example.com --docker-username=me --docker-password=S3cret"),
+    ],
+    action: Action::Run(|cx| Box::pin(registry(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static SECRET_GENERIC: Command = Command {
+    path: "create secret generic",
+    about: "Create a secret from a local file, directory, or literal value",
+    usage: "NAME [--type=string] [--from-file=[key=]source] [--from-literal=key1=value1]",
+    flags: &[flags::PRINTING, flags::CREATING, &[
+        APPEND_HASH_FLAG, FROM_ENV_FILE_FLAG, FROM_FILE_FLAG, FROM_LITERAL_FLAG,
+        Flag::new("type", Kind::Text, "", "The Secret's type. Defaults to Opaque."),
+    ]],
+    examples: &[
+        ("Use literal keys and values", "create secret generic db --from-literal=user=admin --from-literal=password=S3cret"),
+        ("Store two files, one under a different key", "create secret generic ssh --from-file=id_rsa --from-file=public=id_rsa.pub"),
+        ("Set the Secret's type", "create secret generic basic --type=kubernetes.io/basic-auth --from-literal=username=me --from-literal=password=S3cret"),
+    ],
+    action: Action::Run(|cx| Box::pin(generic(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static SECRET_TLS: Command = Command {
+    path: "create secret tls",
+    about: "Create a TLS secret",
+    usage: "NAME --cert=path/to/cert/file --key=path/to/key/file",
+    flags: &[flags::PRINTING, flags::CREATING, &[
+        APPEND_HASH_FLAG,
+        Flag::new("cert", Kind::Text, "", "Path to the PEM certificate."),
+        Flag::new("key", Kind::Text, "", "Path to the certificate's PEM private key."),
+    ]],
+    examples: &[
+        ("Store a certificate and its key", "create secret tls shop-cert --cert=tls.crt --key=tls.key"),
+    ],
+    action: Action::Run(|cx| Box::pin(tls(cx))),
+    ..Command::EMPTY
+};
 
 /// Key and content, in the order of the flags.
 type Entries = Vec<(String, Vec<u8>)>;
@@ -61,7 +177,7 @@ fn gather(cx: &Cx) -> Outcome<Entries> {
             if !key_good(key) || key.starts_with(|c: char| c.is_ascii_digit()) {
                 return fail(format!(
                     "{} is not a valid key name: a valid environment variable name must consist of alphabetic characters, digits, '_', '-', or '.', and must not start with a digit (e.g. 'my.env-name',  or 'MY_ENV.NAME',  or 'MyEnvName1', regex used for validation is '[-._a-zA-Z][-._a-zA-Z0-9]*')",
-                    kube_api::gofmt::quote(key)
+                    go::quote(key)
                 ));
             }
             match line.split_once('=') {
@@ -144,14 +260,14 @@ fn key_good(key: &str) -> bool {
 
 const KEY_RULE: &str = "a valid config key must consist of alphanumeric characters, '-', '_' or '.' (e.g. 'key.name',  or 'KEY_NAME',  or 'key-name', regex used for validation is '[-._a-zA-Z0-9]+')";
 
-pub(super) async fn configmap(cx: &Cx) -> Outcome {
+async fn configmap(cx: &Cx) -> Outcome {
     let name = one_name(cx)?;
     let (mut data, mut binary) = (Map::new(), Map::new());
     for (key, content) in gather(cx)? {
         if !key_good(&key) {
             return fail(format!(
                 "{} is not a valid key name for a ConfigMap: {KEY_RULE}",
-                kube_api::gofmt::quote(&key)
+                go::quote(&key)
             ));
         }
         if data.contains_key(&key) || binary.contains_key(&key) {
@@ -188,7 +304,7 @@ fn encode(entries: Entries) -> Outcome<Map<String, Value>> {
         if !key_good(&key) {
             return fail(format!(
                 "{} is not valid key name for a Secret {KEY_RULE}",
-                kube_api::gofmt::quote(&key)
+                go::quote(&key)
             ));
         }
         if data
@@ -203,7 +319,7 @@ fn encode(entries: Entries) -> Outcome<Map<String, Value>> {
     Ok(data)
 }
 
-pub(super) async fn generic(cx: &Cx) -> Outcome {
+async fn generic(cx: &Cx) -> Outcome {
     let mut object = begin("v1", "Secret", one_name(cx)?);
     let data = encode(gather(cx)?)?;
     if !data.is_empty() {
@@ -216,7 +332,7 @@ pub(super) async fn generic(cx: &Cx) -> Outcome {
     finish(cx, object, "failed to create secret").await
 }
 
-pub(super) async fn tls(cx: &Cx) -> Outcome {
+async fn tls(cx: &Cx) -> Outcome {
     let name = one_name(cx)?;
     if cx.text("key").is_empty() || cx.text("cert").is_empty() {
         return fail("key and cert must be specified");
@@ -250,7 +366,7 @@ fn check_pair(certificate: &[u8], key: &[u8]) -> Outcome {
     }
 }
 
-pub(super) async fn registry(cx: &Cx) -> Outcome {
+async fn registry(cx: &Cx) -> Outcome {
     let name = one_name(cx)?;
     let mut object = begin("v1", "Secret", name);
     object["type"] = Value::from("kubernetes.io/dockerconfigjson");
@@ -273,7 +389,7 @@ pub(super) async fn registry(cx: &Cx) -> Outcome {
         );
     }
     // The order of the fields is that of Google's struct, not the alphabet's.
-    let quote = |text: &str| kube_api::gofmt::json_compact(&Value::from(text));
+    let quote = |text: &str| go::json::compact(&Value::from(text));
     let email = match cx.text("docker-email") {
         "" => String::new(),
         email => format!("\"email\":{},", quote(email)),

@@ -12,63 +12,105 @@ mod workload;
 
 pub use policy::selector;
 
+use crate::command::{Action, Command};
 use crate::cx::{Cx, say};
 use crate::error::{Error, Outcome, fail};
-use crate::flags::usage;
+use crate::flags::{self, usage};
 use crate::print::{DryRun, Results, dry_run, with_dry_run};
 use crate::record::record;
 use crate::source::{self, Item};
+use go::pflag::{Flag, Kind};
 use http::Method;
 use kube_api::request::Target;
 use kube_api::resources;
 use serde_json::{Value, json};
 
-/// Runs `create` and its generators.
-///
-/// # Errors
-/// The command line's, the server's.
-pub async fn run(cx: &Cx) -> Outcome {
-    match cx.command {
-        "create" => files(cx).await,
-        "create clusterrole" | "create role" => policy::role(cx).await,
-        "create clusterrolebinding" | "create rolebinding" => binding::binding(cx).await,
-        "create configmap" => data::configmap(cx).await,
-        "create secret generic" => data::generic(cx).await,
-        "create secret tls" => data::tls(cx).await,
-        "create secret docker-registry" => data::registry(cx).await,
-        "create cronjob" => workload::cronjob(cx).await,
-        "create deployment" => workload::deployment(cx).await,
-        "create job" => workload::job(cx).await,
-        "create ingress" => network::ingress(cx).await,
-        "create service clusterip"
-        | "create service nodeport"
-        | "create service loadbalancer"
-        | "create service externalname" => network::service(cx).await,
-        "create namespace" => namespace(cx).await,
-        "create serviceaccount" => service_account(cx).await,
-        "create poddisruptionbudget" => policy::disruption_budget(cx).await,
-        "create priorityclass" => policy::priority_class(cx).await,
-        "create quota" => policy::quota(cx).await,
-        "create token" => token(cx).await,
-        other => fail(format!(
-            "'kubectl {other}' is not supported by this kubectl"
-        )),
-    }
-}
+#[rustfmt::skip]
+pub static CREATE: Command = Command {
+    path: "create",
+    about: "Create a resource from a file or from stdin",
+    usage: "-f FILENAME",
+    flags: &[flags::PRINTING, flags::FILES, flags::CREATING, &[
+        flags::RAW, flags::RECORD, flags::WINDOWS_LINE_ENDINGS,
+        Flag::new("edit", Kind::Bool, "false", "Not supported. Edit the file first, then create from it."),
+        Flag::new("selector", Kind::Text, "", "Only create the objects that match this label selector.").short('l'),
+    ]],
+    examples: &[
+        ("Create the objects in a file", "create -f pod.yaml"),
+        ("Create a Deployment without a file", "create deployment web --image=nginx"),
+    ],
+    children: &[
+        &policy::CLUSTERROLE,
+        &binding::CLUSTERROLEBINDING,
+        &data::CONFIGMAP,
+        &workload::CRONJOB,
+        &workload::DEPLOYMENT,
+        &network::INGRESS,
+        &workload::JOB,
+        &NAMESPACE,
+        &policy::PODDISRUPTIONBUDGET,
+        &policy::PRIORITYCLASS,
+        &policy::QUOTA,
+        &policy::ROLE,
+        &binding::ROLEBINDING,
+        &data::SECRET,
+        &network::SERVICE,
+        &SERVICEACCOUNT,
+        &TOKEN,
+    ],
+    action: Action::Run(|cx| Box::pin(files(cx))),
+    ..Command::EMPTY
+};
 
-/// Flags that must be there, which is looked at before anything else.
-pub fn required(cx: &Cx, flags: &[&str]) -> Outcome {
-    let missing: Vec<String> = flags
-        .iter()
-        .filter(|flag| !cx.flags.given(flag))
-        .map(|flag| format!("\"{flag}\""))
-        .collect();
-    if missing.is_empty() {
-        Ok(())
-    } else {
-        fail(format!("required flag(s) {} not set", missing.join(", ")))
-    }
-}
+#[rustfmt::skip]
+pub static NAMESPACE: Command = Command {
+    path: "create namespace",
+    aliases: &["ns"],
+    about: "Create a namespace with the specified name",
+    usage: "NAME",
+    flags: &[flags::PRINTING, flags::CREATING],
+    examples: &[
+        ("Create a namespace", "create namespace shop"),
+        ("Only print the manifest", "create namespace shop --dry-run=client -o yaml"),
+    ],
+    action: Action::Run(|cx| Box::pin(namespace(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static SERVICEACCOUNT: Command = Command {
+    path: "create serviceaccount",
+    aliases: &["sa"],
+    about: "Create a service account with the specified name",
+    usage: "NAME",
+    flags: &[flags::PRINTING, flags::CREATING],
+    examples: &[
+        ("Create a service account", "create serviceaccount robot"),
+        ("Create it in another namespace", "create serviceaccount robot -n shop"),
+    ],
+    action: Action::Run(|cx| Box::pin(service_account(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static TOKEN: Command = Command {
+    path: "create token",
+    about: "Request a service account token",
+    usage: "SERVICE_ACCOUNT_NAME",
+    flags: &[flags::PRINTING, &[
+        Flag::new("audience", Kind::Array, "", "The token's audience. Defaults to the API server. Can be repeated."),
+        Flag::new("bound-object-kind", Kind::Text, "", "The kind of object whose deletion invalidates the token: Pod, Secret or Node."),
+        Flag::new("bound-object-name", Kind::Text, "", "The name of the object that the token is bound to."),
+        Flag::new("bound-object-uid", Kind::Text, "", "The UID of the object that the token is bound to. Defaults to the named object's UID."),
+        Flag::new("duration", Kind::Duration, "0s", "The token's lifetime, e.g. 2h. 0s uses the server's default."),
+    ]],
+    examples: &[
+        ("Request a token for a service account", "create token robot"),
+        ("Request a token that is valid for a day", "create token robot --duration=24h"),
+    ],
+    action: Action::Run(|cx| Box::pin(token(cx))),
+    ..Command::EMPTY
+};
 
 /// The one NAME of a generator.
 fn one_name(cx: &Cx) -> Outcome<&str> {
@@ -170,7 +212,7 @@ pub fn last_applied(object: &Value) -> String {
     if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
         metadata.entry("annotations").or_insert_with(|| json!({}));
     }
-    format!("{}\n", kube_api::gofmt::json_compact(&object))
+    format!("{}\n", go::json::compact(&object))
 }
 
 async fn files(cx: &Cx) -> Outcome {

@@ -1,11 +1,123 @@
 //! `create service …`, `create ingress`.
 
 use super::{begin, finish, one_name};
+use crate::command::{Action, Command};
 use crate::cx::Cx;
 use crate::error::{Outcome, fail};
+use crate::flags;
+use go::pflag::{Flag, Kind};
 use serde_json::{Map, Value, json};
 
-pub(super) async fn service(cx: &Cx) -> Outcome {
+const TCP_FLAG: Flag = Flag::new(
+    "tcp",
+    Kind::List,
+    "",
+    "Comma-separated ports, each as PORT or PORT:TARGET.",
+);
+
+#[rustfmt::skip]
+pub static INGRESS: Command = Command {
+    path: "create ingress",
+    aliases: &["ing"],
+    about: "Create an ingress with the specified name",
+    usage: "NAME --rule=host/path=service:port[,tls[=secret]]",
+    flags: &[flags::PRINTING, flags::CREATING, &[
+        Flag::new("annotation", Kind::Array, "", "An annotation for the Ingress, as key=value. Can be repeated."),
+        Flag::new("class", Kind::Text, "", "The IngressClass to use."),
+        Flag::new("default-backend", Kind::Text, "", "The service:port for requests that match no rule."),
+        Flag::new("rule", Kind::Array, "", "A rule, as host/path=service:port[,tls[=secret]]. A path ending in * matches by prefix. Can be repeated."),
+    ]],
+    examples: &[
+        ("Route all paths of a host to port 80 of a Service", "create ingress web --class=nginx --rule='shop.example.com/*=web:80'"),
+        ("Route one path, with a TLS certificate from a Secret", "create ingress web --rule='shop.example.com/cart=cart:8080,tls=shop-cert'"),
+        ("Route all requests that match no rule", "create ingress rest --default-backend=web:80"),
+    ],
+    action: Action::Run(|cx| Box::pin(ingress(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static SERVICE: Command = Command {
+    path: "create service",
+    aliases: &["svc"],
+    about: "Create a service using a specified subcommand",
+    examples: &[
+        ("Create a Service for Pods labelled app=web", "create service clusterip web --tcp=80:8080"),
+    ],
+    children: &[
+        &SERVICE_CLUSTERIP,
+        &SERVICE_EXTERNALNAME,
+        &SERVICE_LOADBALANCER,
+        &SERVICE_NODEPORT,
+    ],
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static SERVICE_CLUSTERIP: Command = Command {
+    path: "create service clusterip",
+    about: "Create a ClusterIP service",
+    usage: "NAME [--tcp=<port>:<targetPort>]",
+    flags: &[flags::PRINTING, flags::CREATING, &[
+        TCP_FLAG,
+        Flag::new("clusterip", Kind::Text, "", "The Service's cluster IP, or 'None' for a headless Service. Allocated automatically if empty."),
+    ]],
+    examples: &[
+        ("Forward port 80 to port 8080 of Pods labelled app=web", "create service clusterip web --tcp=80:8080"),
+        ("Create a headless Service", "create service clusterip db --clusterip=None"),
+    ],
+    action: Action::Run(|cx| Box::pin(service(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static SERVICE_EXTERNALNAME: Command = Command {
+    path: "create service externalname",
+    about: "Create an ExternalName service",
+    usage: "NAME --external-name external.name",
+    flags: &[flags::PRINTING, flags::CREATING, &[
+        TCP_FLAG,
+        Flag::new("external-name", Kind::Text, "", "The external DNS name that the Service is an alias for.").required(),
+    ]],
+    examples: &[
+        ("Create an alias for an external host", "create service externalname db --external-name=db.example.com"),
+    ],
+    action: Action::Run(|cx| Box::pin(service(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static SERVICE_LOADBALANCER: Command = Command {
+    path: "create service loadbalancer",
+    about: "Create a LoadBalancer service",
+    usage: "NAME [--tcp=port:targetPort]",
+    flags: &[flags::PRINTING, flags::CREATING, &[
+        TCP_FLAG,
+    ]],
+    examples: &[
+        ("Request a load balancer", "create service loadbalancer web --tcp=80:8080"),
+    ],
+    action: Action::Run(|cx| Box::pin(service(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static SERVICE_NODEPORT: Command = Command {
+    path: "create service nodeport",
+    about: "Create a NodePort service",
+    usage: "NAME [--tcp=port:targetPort]",
+    flags: &[flags::PRINTING, flags::CREATING, &[
+        TCP_FLAG,
+        Flag::new("node-port", Kind::Int, "0", "The port to open on each node, from 30000 to 32767. 0 lets the server choose."),
+    ]],
+    examples: &[
+        ("Open port 30080 on every node", "create service nodeport web --tcp=80:8080 --node-port=30080"),
+    ],
+    action: Action::Run(|cx| Box::pin(service(cx))),
+    ..Command::EMPTY
+};
+
+async fn service(cx: &Cx) -> Outcome {
     let name = one_name(cx)?;
     let kind = match cx.command {
         "create service clusterip" => "ClusterIP",
@@ -41,7 +153,7 @@ pub(super) async fn service(cx: &Cx) -> Outcome {
     }
     if kind == "ExternalName" {
         if cx.text("external-name").is_empty() {
-            return fail("required flag(s) \"external-name\" not set");
+            return fail("invalid service external name ");
         }
         object["spec"]["externalName"] = Value::from(cx.text("external-name"));
     }
@@ -49,16 +161,8 @@ pub(super) async fn service(cx: &Cx) -> Outcome {
     finish(cx, object, &format!("failed to create {kind} service:")).await
 }
 
-fn number(text: &str) -> Outcome<u16> {
-    text.parse().ok().filter(|n| *n > 0).map_or_else(
-        || {
-            fail(format!(
-                "strconv.ParseUint: parsing {}: invalid syntax",
-                kube_api::gofmt::quote(text)
-            ))
-        },
-        Ok,
-    )
+fn number(text: &str) -> Outcome<u64> {
+    Ok(go::strconv::parse_uint(text.as_bytes(), 10, 16)?)
 }
 
 /// `80`, `80:8080`, `80:http`
@@ -82,7 +186,7 @@ fn backend(service: &str, port: &str) -> Value {
     json!({"service": {"name": service, "port": port}})
 }
 
-pub(super) async fn ingress(cx: &Cx) -> Outcome {
+async fn ingress(cx: &Cx) -> Outcome {
     let name = one_name(cx)?;
     let rules = cx.flags.list("rule");
     let default = cx.text("default-backend");

@@ -1,12 +1,126 @@
 //! `create role`, `clusterrole`, `quota`, `priorityclass`, `poddisruptionbudget`.
 
 use super::{begin, finish, one_name};
+use crate::command::{Action, Command};
 use crate::cx::Cx;
 use crate::discovery;
 use crate::error::{Error, Outcome, fail};
+use crate::flags;
 use crate::mapping;
+use go::pflag::{Flag, Kind};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
+
+const RESOURCE_FLAG: Flag = Flag::new(
+    "resource",
+    Kind::List,
+    "",
+    "Comma-separated resources that the rule covers, e.g. pods, deployments.apps or pods/log.",
+);
+const RESOURCE_NAME_FLAG: Flag = Flag::new(
+    "resource-name",
+    Kind::Array,
+    "",
+    "Restrict the rule to objects with this name. Can be repeated.",
+);
+const VERB_FLAG: Flag = Flag::new(
+    "verb",
+    Kind::List,
+    "",
+    "Comma-separated verbs to allow: get, list, watch, create, update, patch, delete or *.",
+);
+
+#[rustfmt::skip]
+pub static CLUSTERROLE: Command = Command {
+    path: "create clusterrole",
+    about: "Create a cluster role",
+    usage: "NAME --verb=verb --resource=resource.group [--resource-name=resourcename]",
+    flags: &[flags::PRINTING, flags::CREATING, &[
+        RESOURCE_FLAG, RESOURCE_NAME_FLAG, VERB_FLAG,
+        Flag::new("aggregation-rule", Kind::List, "", "Label selector (key=value) for the ClusterRoles to aggregate. Use instead of --verb and --resource."),
+        Flag::new("non-resource-url", Kind::List, "", "A non-resource path to grant access to, e.g. /logs. Can be repeated."),
+    ]],
+    examples: &[
+        ("Allow reading Pods", "create clusterrole pod-reader --verb=get,list,watch --resource=pods"),
+        ("Allow updating and scaling Deployments", "create clusterrole deployer --verb=get,update,patch --resource=deployments.apps,deployments.apps/scale"),
+        ("Allow access to the API server's health endpoint", "create clusterrole health --verb=get --non-resource-url=/healthz"),
+    ],
+    action: Action::Run(|cx| Box::pin(role(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static PODDISRUPTIONBUDGET: Command = Command {
+    path: "create poddisruptionbudget",
+    aliases: &["pdb"],
+    about: "Create a pod disruption budget with the specified name",
+    usage: "NAME --selector=SELECTOR --min-available=N",
+    flags: &[flags::PRINTING, flags::CREATING, &[
+        Flag::new("max-unavailable", Kind::Text, "", "The number or percentage of Pods that may be unavailable at once."),
+        Flag::new("min-available", Kind::Text, "", "The number or percentage of Pods that must remain available."),
+        Flag::new("selector", Kind::Text, "", "Label selector (key=value) for the Pods that the budget covers."),
+    ]],
+    examples: &[
+        ("Keep at least one Pod available", "create poddisruptionbudget web --selector=app=web --min-available=1"),
+        ("Allow half of the Pods to be unavailable", "create poddisruptionbudget web --selector=app=web --max-unavailable=50%"),
+    ],
+    action: Action::Run(|cx| Box::pin(disruption_budget(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static PRIORITYCLASS: Command = Command {
+    path: "create priorityclass",
+    aliases: &["pc"],
+    about: "Create a priority class with the specified name",
+    usage: "NAME --value=VALUE --global-default=BOOL",
+    flags: &[flags::PRINTING, flags::CREATING, &[
+        Flag::new("description", Kind::Text, "", "A description of when to use the class."),
+        Flag::new("global-default", Kind::Bool, "false", "Use this class for Pods that don't specify one."),
+        Flag::new("preemption-policy", Kind::Text, "PreemptLowerPriority", "Whether Pods of this class preempt others: PreemptLowerPriority or Never."),
+        Flag::new("value", Kind::Int, "0", "The priority. Higher values take precedence."),
+    ]],
+    examples: &[
+        ("Create a class for important Pods", "create priorityclass high --value=1000 --description='critical workloads'"),
+        ("Create a class that never preempts other Pods", "create priorityclass calm --value=100 --preemption-policy=Never"),
+    ],
+    action: Action::Run(|cx| Box::pin(priority_class(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static QUOTA: Command = Command {
+    path: "create quota",
+    aliases: &["resourcequota"],
+    about: "Create a quota with the specified name",
+    usage: "NAME [--hard=key1=value1,key2=value2] [--scopes=Scope1,Scope2]",
+    flags: &[flags::PRINTING, flags::CREATING, &[
+        Flag::new("hard", Kind::Text, "", "Comma-separated resource=quantity limits, e.g. pods=5,requests.cpu=2."),
+        Flag::new("scopes", Kind::Text, "", "Comma-separated scopes that select the Pods to count, e.g. BestEffort."),
+    ]],
+    examples: &[
+        ("Limit the Pods, CPU and memory in a namespace", "create quota small --hard=pods=5,requests.cpu=1,limits.memory=2Gi -n shop"),
+        ("Count only Pods without requests or limits", "create quota loose --hard=pods=2 --scopes=BestEffort"),
+    ],
+    action: Action::Run(|cx| Box::pin(quota(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static ROLE: Command = Command {
+    path: "create role",
+    about: "Create a role with single rule",
+    usage: "NAME --verb=verb --resource=resource.group/subresource [--resource-name=resourcename]",
+    flags: &[flags::PRINTING, flags::CREATING, &[
+        RESOURCE_FLAG, RESOURCE_NAME_FLAG, VERB_FLAG,
+    ]],
+    examples: &[
+        ("Allow reading Pods and their logs in a namespace", "create role pod-reader --verb=get,list,watch --resource=pods,pods/log -n shop"),
+        ("Allow patching two specific Deployments", "create role two --verb=get,patch --resource=deployments.apps --resource-name=web --resource-name=cart"),
+    ],
+    action: Action::Run(|cx| Box::pin(role(cx))),
+    ..Command::EMPTY
+};
 
 const VERBS: &[&str] = &[
     "get",
@@ -41,7 +155,7 @@ fn aggregated(cx: &Cx) -> Outcome<Option<Value>> {
         let Some((key, value)) = pair.split_once('=') else {
             return fail(format!(
                 "invalid argument {} for \"--aggregation-rule\" flag: malformed pair, expect string=string\nSee 'kubectl {} --help' for usage.",
-                kube_api::gofmt::quote(pair),
+                go::quote(pair),
                 cx.command
             ));
         };
@@ -50,7 +164,7 @@ fn aggregated(cx: &Cx) -> Outcome<Option<Value>> {
     Ok((!labels.is_empty()).then(|| json!({"clusterRoleSelectors": [{"matchLabels": labels}]})))
 }
 
-pub(super) async fn role(cx: &Cx) -> Outcome {
+async fn role(cx: &Cx) -> Outcome {
     let cluster = cx.command == "create clusterrole";
     let name = one_name(cx)?;
     let kind = if cluster { "ClusterRole" } else { "Role" };
@@ -225,7 +339,7 @@ fn has(verbs: &[String], verb: &str) -> bool {
     verbs.iter().any(|known| known == verb)
 }
 
-pub(super) async fn quota(cx: &Cx) -> Outcome {
+async fn quota(cx: &Cx) -> Outcome {
     let mut object = begin("v1", "ResourceQuota", one_name(cx)?);
     let mut hard = Map::new();
     for statement in cx.text("hard").split(',').filter(|s| !s.is_empty()) {
@@ -257,7 +371,7 @@ pub(super) async fn quota(cx: &Cx) -> Outcome {
     finish(cx, object, "failed to create quota:").await
 }
 
-pub(super) async fn priority_class(cx: &Cx) -> Outcome {
+async fn priority_class(cx: &Cx) -> Outcome {
     let name = one_name(cx)?;
     let mut object = begin("scheduling.k8s.io/v1", "PriorityClass", name);
     object["value"] = Value::from(cx.flags.int("value"));
@@ -279,7 +393,7 @@ pub fn selector(text: &str) -> Outcome<Value> {
     kube_api::selector::LabelSelector::parse(text).map_err(|e| {
         Error::Message(format!(
             "couldn't parse the selector string {}: {e}",
-            kube_api::gofmt::quote(text)
+            go::quote(text)
         ))
     })?;
     let (mut labels, mut expressions) = (Map::new(), Vec::new());
@@ -324,7 +438,7 @@ pub fn selector(text: &str) -> Outcome<Value> {
     Ok(selector)
 }
 
-pub(super) async fn disruption_budget(cx: &Cx) -> Outcome {
+async fn disruption_budget(cx: &Cx) -> Outcome {
     let name = one_name(cx)?;
     let (least, most) = (cx.text("min-available"), cx.text("max-unavailable"));
     if cx.text("selector").is_empty() {

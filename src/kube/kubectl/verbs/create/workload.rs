@@ -1,9 +1,66 @@
 //! `create deployment`, `create job`, `create cronjob`.
 
-use super::{after_dash, begin, finish, one_name, required};
+use super::{after_dash, begin, finish, one_name};
+use crate::command::{Action, Command};
 use crate::cx::Cx;
 use crate::error::{Outcome, fail};
+use crate::flags;
+use go::pflag::{Flag, Kind};
 use serde_json::{Value, json};
+
+#[rustfmt::skip]
+pub static CRONJOB: Command = Command {
+    path: "create cronjob",
+    aliases: &["cj"],
+    about: "Create a cron job with the specified name",
+    usage: "NAME --image=image --schedule='0/5 * * * ?' -- [COMMAND] [args...]",
+    flags: &[flags::PRINTING, flags::CREATING, &[
+        flags::IMAGE.required(), flags::RESTART,
+        Flag::new("schedule", Kind::Text, "", "The schedule in cron format: minute, hour, day of month, month, day of week.").required(),
+    ]],
+    examples: &[
+        ("Print the date every five minutes", "create cronjob clock --image=busybox --schedule='*/5 * * * *' -- date"),
+    ],
+    action: Action::Run(|cx| Box::pin(cronjob(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static DEPLOYMENT: Command = Command {
+    path: "create deployment",
+    aliases: &["deploy"],
+    about: "Create a deployment with the specified name",
+    usage: "NAME --image=image -- [COMMAND] [args...]",
+    flags: &[flags::PRINTING, flags::CREATING, &[
+        Flag::new("image", Kind::List, "", "The container's image. Repeat the flag for more containers.").required(),
+        Flag::new("port", Kind::Int, "-1", "The port that the container listens on."),
+        Flag::new("replicas", Kind::Int, "1", "The desired number of replicas.").short('r'),
+    ]],
+    examples: &[
+        ("Run three replicas of an image", "create deployment web --image=nginx:1.27 --replicas=3"),
+        ("Set the port and only print the manifest", "create deployment web --image=nginx --port=80 --dry-run=client -o yaml"),
+        ("Run a custom command", "create deployment idle --image=busybox -- sleep 3600"),
+    ],
+    action: Action::Run(|cx| Box::pin(deployment(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static JOB: Command = Command {
+    path: "create job",
+    about: "Create a job with the specified name",
+    usage: "NAME --image=image [--from=cronjob/name] -- [COMMAND] [args...]",
+    flags: &[flags::PRINTING, flags::CREATING, &[
+        Flag::new("from", Kind::Text, "", "Create the Job from a CronJob's template, as cronjob/NAME."),
+        Flag::new("image", Kind::Text, "", "The image of the Job's container."),
+    ]],
+    examples: &[
+        ("Run a command once", "create job once --image=busybox -- date"),
+        ("Trigger a CronJob manually", "create job now --from=cronjob/clock"),
+    ],
+    action: Action::Run(|cx| Box::pin(job(cx))),
+    ..Command::EMPTY
+};
 
 /// The container's name from its image: the last path segment, without tag and
 /// digest, made a DNS label.
@@ -25,8 +82,7 @@ fn container_name(image: &str) -> String {
     clean.trim_matches('-').to_owned()
 }
 
-pub(super) async fn deployment(cx: &Cx) -> Outcome {
-    required(cx, &["image"])?;
+async fn deployment(cx: &Cx) -> Outcome {
     let name = one_name(cx)?;
     let images = cx.flags.list("image");
     let command = after_dash(cx);
@@ -73,7 +129,7 @@ fn job_container(cx: &Cx, name: &str) -> Value {
     container
 }
 
-pub(super) async fn job(cx: &Cx) -> Outcome {
+async fn job(cx: &Cx) -> Outcome {
     let name = one_name(cx)?;
     let from = cx.text("from");
     if cx.text("image").is_empty() == from.is_empty() {
@@ -125,8 +181,7 @@ async fn from_cronjob(cx: &Cx, from: &str, object: &mut Value) -> Outcome {
     Ok(())
 }
 
-pub(super) async fn cronjob(cx: &Cx) -> Outcome {
-    required(cx, &["image", "schedule"])?;
+async fn cronjob(cx: &Cx) -> Outcome {
     let name = one_name(cx)?;
     let restart = match cx.text("restart") {
         "" => "OnFailure",

@@ -313,7 +313,7 @@ fn mounts(page: &mut Page, container: &Value) {
     for mount in &mounts {
         let mut flags = if flag(mount, "readOnly") { "ro" } else { "rw" }.to_owned();
         if !text(mount, "subPath").is_empty() {
-            let path = kube_api::gofmt::quote(text(mount, "subPath"));
+            let path = go::quote(text(mount, "subPath"));
             flags.push_str(&format!(",path={path}"));
         }
         let (path, name) = (text(mount, "mountPath"), text(mount, "name"));

@@ -37,14 +37,13 @@ fn content(page: &mut Page, level: usize, map: &Map<String, Value>, path: &str) 
                 for item in items {
                     match item {
                         Value::Object(inner) => content(page, level + 1, inner, &here),
-                        other => page.line(format_args!(
-                            "{indentation}  {}",
-                            kube_api::gofmt::verb_v(other)
-                        )),
+                        other => {
+                            page.line(format_args!("{indentation}  {}", go::fmt::verb_v(other)))
+                        }
                     }
                 }
             }
-            other => page.field(&title, kube_api::gofmt::verb_v(other)),
+            other => page.field(&title, go::fmt::verb_v(other)),
         }
     }
 }

@@ -22,9 +22,12 @@ mod storage;
 mod volume;
 mod workload;
 
+use crate::command::{Action, Arguments, Command};
 use crate::cx::{Cx, put};
 use crate::error::{Error, Outcome, fail};
+use crate::flags;
 use crate::source::{self, Item, Selection};
+use go::pflag::{Flag, Kind};
 use kube_api::object::{controller_of, list, text};
 use kube_api::request::Target;
 use kube_api::selector::LabelSelector;
@@ -34,11 +37,30 @@ pub use events::interval;
 pub use page::{Page, since};
 pub use pod::template as pod_template;
 
+#[rustfmt::skip]
+pub static DESCRIBE: Command = Command {
+    path: "describe",
+    about: "Show details of a specific resource or group of resources",
+    usage: "(-f FILENAME | TYPE [NAME_PREFIX | -l label] | TYPE/NAME)",
+    flags: &[flags::FILES, &[
+        flags::ALL_NAMESPACES, flags::CHUNK_SIZE, flags::SELECTOR,
+        Flag::new("show-events", Kind::Bool, "true", "Show the object's recent events. On by default for a single object."),
+    ]],
+    examples: &[
+        ("Show a Pod's details and events", "describe pod web"),
+        ("Describe a node", "describe node node01"),
+        ("Describe all Pods with a label", "describe pods -l app=web"),
+    ],
+    arguments: Arguments::Objects(&[]),
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
+
 /// Runs `kubectl describe`.
 ///
 /// # Errors
 /// The command line's, the server's.
-pub async fn run(cx: &Cx) -> Outcome {
+async fn run(cx: &Cx) -> Outcome {
     let (items, mut errors) = selected(cx).await?;
     // Several objects come without their events, unless these are asked for.
     let events = if cx.flags.given("show-events") {

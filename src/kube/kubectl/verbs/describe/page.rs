@@ -36,7 +36,7 @@ impl Page {
     /// The same for a value that may be missing: then there is no line.
     pub fn given(&mut self, title: &str, value: &Value) {
         if !value.is_null() && value != "" {
-            self.field(title, kube_api::gofmt::verb_v(value));
+            self.field(title, go::fmt::verb_v(value));
         }
     }
 
@@ -109,7 +109,7 @@ pub fn or(value: &Value, missing: &str) -> String {
     if value.is_null() {
         missing.to_owned()
     } else {
-        kube_api::gofmt::verb_v(value)
+        go::fmt::verb_v(value)
     }
 }
 

@@ -73,7 +73,7 @@ fn metric(wanted: &Value, now: &Value) -> String {
         "Object" => "object",
         "Pods" => "pods",
         "Resource" => "resource",
-        _ => return format!("<unknown metric type {}>", kube_api::gofmt::quote(kind)),
+        _ => return format!("<unknown metric type {}>", go::quote(kind)),
     };
     let (of, target) = (&wanted[field], &wanted[field]["target"]);
     let now = &now[field];
@@ -81,7 +81,7 @@ fn metric(wanted: &Value, now: &Value) -> String {
         Some(value) => amount(value),
         None => "<unknown>".to_owned(),
     };
-    let quoted = kube_api::gofmt::quote(text(of, "metric.name"));
+    let quoted = go::quote(text(of, "metric.name"));
     let average = !target["averageValue"].is_null();
     let value = if average { "averageValue" } else { "value" };
     let pair = format!("{} / {}", current(value), amount(&target[value]));

@@ -1,17 +1,39 @@
 //! `kubectl rollout history`.
 
 use super::{replica_sets, targets};
+use crate::command::{Action, Arguments, Command};
 use crate::cx::{Cx, put};
 use crate::error::{Error, Outcome, fail};
+use crate::flags;
 use crate::print::Format;
 use crate::print::tabwriter::DESCRIBE;
 use crate::record::CHANGE_CAUSE;
 use crate::source::Item;
+use go::pflag::{Flag, Kind};
 use kube_api::object::annotation;
 use kube_api::resources;
 use serde_json::Value;
 
-pub(super) async fn run(cx: &Cx) -> Outcome {
+#[rustfmt::skip]
+pub static HISTORY: Command = Command {
+    path: "rollout history",
+    about: "View rollout history",
+    usage: "(TYPE NAME | TYPE/NAME) [flags]",
+    flags: &[flags::PRINTING, flags::FILES, &[
+        flags::SELECTOR,
+        Flag::new("revision", Kind::Int, "0", "Show the details of this revision. 0 lists all revisions."),
+    ]],
+    examples: &[
+        ("List a Deployment's revisions", "rollout history deployment/web"),
+        ("Show the Pod template of one revision", "rollout history deployment/web --revision=2"),
+    ],
+    arguments: Arguments::Objects(&["deployment", "daemonset", "statefulset"]),
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
+
+async fn run(cx: &Cx) -> Outcome {
+    super::check_usage(cx)?;
     let revision = cx.flags.int("revision");
     if revision < 0 {
         return fail(format!("revision must be a positive integer: {revision}"));

@@ -7,31 +7,112 @@ mod history;
 mod status;
 
 use crate::client::{JSON_PATCH, STRATEGIC_PATCH};
+use crate::command::{Action, Arguments, Command};
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
+use crate::flags;
 use crate::print::{DryRun, Results, dry_run};
 use crate::source::{self, Item, Wanted};
+use go::pflag::{Flag, Kind};
 use kube_api::object::{list, text};
 use kube_api::request::Target;
 use kube_api::selector::selector_text;
 use serde_json::{Value, json};
 
+#[rustfmt::skip]
+pub static ROLLOUT: Command = Command {
+    path: "rollout",
+    about: "Manage the rollout of a resource",
+    examples: &[
+        ("Wait for a Deployment's rollout to finish", "rollout status deployment/web"),
+        ("Roll back to the previous revision", "rollout undo deployment/web"),
+    ],
+    children: &[
+        &history::HISTORY,
+        &PAUSE,
+        &RESTART,
+        &RESUME,
+        &status::STATUS,
+        &UNDO,
+    ],
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static PAUSE: Command = Command {
+    path: "rollout pause",
+    about: "Mark the provided resource as paused",
+    usage: "RESOURCE",
+    flags: &[flags::PRINTING, flags::FILES, &[
+        flags::FIELD_MANAGER.default("kubectl-rollout"), flags::SELECTOR,
+    ]],
+    examples: &[
+        ("Hold back changes until 'rollout resume'", "rollout pause deployment/web"),
+    ],
+    arguments: Arguments::Objects(&["deployment"]),
+    action: Action::Run(|cx| Box::pin(change(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static RESTART: Command = Command {
+    path: "rollout restart",
+    about: "Restart a resource",
+    usage: "RESOURCE",
+    flags: &[flags::PRINTING, flags::FILES, &[
+        flags::FIELD_MANAGER.default("kubectl-rollout"), flags::SELECTOR,
+    ]],
+    examples: &[
+        ("Replace a Deployment's Pods in a rolling update", "rollout restart deployment/web"),
+        ("Restart all Deployments with a label", "rollout restart deployment -l app=web"),
+    ],
+    arguments: Arguments::Objects(&["deployment", "daemonset", "statefulset"]),
+    action: Action::Run(|cx| Box::pin(change(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static RESUME: Command = Command {
+    path: "rollout resume",
+    about: "Resume a paused resource",
+    usage: "RESOURCE",
+    flags: &[flags::PRINTING, flags::FILES, &[
+        flags::FIELD_MANAGER.default("kubectl-rollout"), flags::SELECTOR,
+    ]],
+    examples: &[
+        ("Resume a paused rollout", "rollout resume deployment/web"),
+    ],
+    arguments: Arguments::Objects(&["deployment"]),
+    action: Action::Run(|cx| Box::pin(change(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static UNDO: Command = Command {
+    path: "rollout undo",
+    about: "Undo a previous rollout",
+    usage: "(TYPE NAME | TYPE/NAME) [flags]",
+    flags: &[flags::PRINTING, flags::FILES, &[
+        flags::DRY_RUN, flags::SELECTOR,
+        Flag::new("to-revision", Kind::Int, "0", "The revision to roll back to. 0 means the previous one."),
+    ]],
+    examples: &[
+        ("Roll back to the previous revision", "rollout undo deployment/web"),
+        ("Roll back to a specific revision", "rollout undo deployment/web --to-revision=1"),
+    ],
+    arguments: Arguments::Objects(&["deployment", "daemonset", "statefulset"]),
+    action: Action::Run(|cx| Box::pin(undo(cx))),
+    ..Command::EMPTY
+};
+
 pub const REVISION: &str = "deployment.kubernetes.io/revision";
 
-/// Runs a subcommand of `rollout`.
-///
-/// # Errors
-/// The command line's, the server's.
-pub async fn run(cx: &Cx) -> Outcome {
+/// The checks of the command line that all subcommands share.
+fn check_usage(cx: &Cx) -> Outcome {
     if cx.args().is_empty() && !cx.flags.given("filename") {
         return fail("required resource not specified");
     }
-    match cx.command {
-        "rollout status" => status::run(cx).await,
-        "rollout history" => history::run(cx).await,
-        "rollout undo" => undo(cx).await,
-        _ => change(cx).await,
-    }
+    Ok(())
 }
 
 async fn targets(cx: &Cx) -> Outcome<(Vec<Item>, Vec<Error>)> {
@@ -53,6 +134,7 @@ async fn targets(cx: &Cx) -> Outcome<(Vec<Item>, Vec<Error>)> {
 
 /// `pause`, `resume`, `restart`.
 async fn change(cx: &Cx) -> Outcome {
+    check_usage(cx)?;
     let results = Results::new(cx)?;
     let (items, mut errors) = targets(cx).await?;
     if items.is_empty() && errors.is_empty() {
@@ -78,7 +160,7 @@ fn wrong(item: &Item, why: &str) -> Error {
     Error::Verbatim(format!(
         "error: {} {} {why}",
         item.res.qualified(),
-        kube_api::gofmt::quote(&item.name)
+        go::quote(&item.name)
     ))
 }
 
@@ -173,6 +255,7 @@ async fn replica_sets(cx: &Cx, deployment: &Item) -> Outcome<Vec<(i64, Value)>> 
 }
 
 async fn undo(cx: &Cx) -> Outcome {
+    check_usage(cx)?;
     let results = Results::new(cx)?;
     let dry_run = dry_run(cx)?;
     let (items, mut errors) = targets(cx).await?;
@@ -216,7 +299,7 @@ async fn undo_one(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<String> {
         return fail(if to == 0 {
             format!(
                 "no rollout history found for deployment {}",
-                kube_api::gofmt::quote(&item.name)
+                go::quote(&item.name)
             )
         } else {
             format!("unable to find specified revision {to} in history")

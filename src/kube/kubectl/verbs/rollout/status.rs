@@ -1,16 +1,39 @@
 //! `kubectl rollout status`.
 
 use super::targets;
+use crate::command::{Action, Arguments, Command};
 use crate::cx::{Cx, put};
 use crate::error::{Error, Outcome, fail};
+use crate::flags;
 use crate::source::Item;
 use crate::verbs::until::{self, Verdict};
-use kube_api::gofmt::quote;
+use go::pflag::{Flag, Kind};
+use go::quote;
 use kube_api::object::{annotation, condition, int, text};
 use serde_json::Value;
 use std::time::Duration;
 
-pub(super) async fn run(cx: &Cx) -> Outcome {
+#[rustfmt::skip]
+pub static STATUS: Command = Command {
+    path: "rollout status",
+    about: "Show the status of the rollout",
+    usage: "(TYPE NAME | TYPE/NAME) [flags]",
+    flags: &[flags::FILES, &[
+        flags::SELECTOR, flags::TIMEOUT,
+        Flag::new("revision", Kind::Int, "0", "The revision to wait for. 0 means the latest."),
+        Flag::new("watch", Kind::Bool, "true", "Wait for the rollout to finish. If false, print the current status and exit.").short('w'),
+    ]],
+    examples: &[
+        ("Wait up to a minute for the rollout to finish", "rollout status deployment/web --timeout=60s"),
+        ("Show the current status without waiting", "rollout status daemonset/agent --watch=false"),
+    ],
+    arguments: Arguments::OneObject(&["deployment", "daemonset", "statefulset"]),
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
+
+async fn run(cx: &Cx) -> Outcome {
+    super::check_usage(cx)?;
     let revision = cx.flags.int("revision");
     if revision < 0 {
         return fail(format!("revision must be a positive integer: {revision}"));

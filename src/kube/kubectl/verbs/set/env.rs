@@ -2,14 +2,43 @@
 
 use super::template::{pod_spec, selected};
 use super::{NO_RESOURCES, Words, each, from_files, items};
+use crate::command::{Action, Command};
 use crate::cx::{Cx, say};
 use crate::error::{Error, Outcome, fail};
+use crate::flags;
 use crate::source::{self, Item, Wanted};
 use base64::Engine as _;
-use kube_api::gofmt::quote;
+use go::pflag::{Flag, Kind};
+use go::quote;
 use kube_api::object::{list, map, text};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
+
+#[rustfmt::skip]
+pub static ENV: Command = Command {
+    path: "set env",
+    about: "Update environment variables on a pod template",
+    usage: "RESOURCE/NAME KEY_1=VAL_1 ... KEY_N=VAL_N",
+    flags: &[flags::PRINTING, flags::FILES, &[
+        flags::ALL, flags::CONTAINERS, flags::DRY_RUN, flags::FIELD_MANAGER.default("kubectl-set"),
+        flags::LOCAL, flags::SELECTOR,
+        Flag::new("env", Kind::Array, "", "A variable to set (NAME=value) or remove (NAME-).").short('e'),
+        Flag::new("from", Kind::Text, "", "Import the variables from configmap/NAME or secret/NAME."),
+        Flag::new("keys", Kind::List, "", flags::NO_EFFECT),
+        Flag::new("list", Kind::Bool, "false", "Print the variables without changing them."),
+        Flag::new("overwrite", Kind::Bool, "true", "Allow existing variables to be replaced."),
+        Flag::new("prefix", Kind::Text, "", "A prefix for the variable names."),
+        Flag::new("resolve", Kind::Bool, "false", flags::NO_EFFECT),
+    ]],
+    examples: &[
+        ("Set a variable in all containers", "set env deployment/web COLOR=green"),
+        ("Import a ConfigMap's keys as variables", "set env deployment/web --from=configmap/app"),
+        ("List the variables", "set env deployment/web --list"),
+        ("Remove a variable", "set env deployment/web COLOR-"),
+    ],
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
 
 /// What the variables are to be.
 #[derive(Default)]
@@ -18,7 +47,8 @@ struct Change {
     remove: Vec<String>,
 }
 
-pub(super) async fn run(cx: &Cx) -> Outcome {
+async fn run(cx: &Cx) -> Outcome {
+    super::check_usage(cx)?;
     let args = cx.args();
     let is_change = |word: &String| word.contains('=') || word.ends_with('-');
     let from = args.iter().position(is_change).unwrap_or(args.len());

@@ -9,6 +9,7 @@ mod subject;
 mod template;
 
 use crate::client::STRATEGIC_PATCH;
+use crate::command::Command;
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
 use crate::print::{DryRun, Results, dry_run, with_dry_run};
@@ -17,14 +18,29 @@ use crate::source::{self, Item, Wanted};
 use kube_api::request::Target;
 use serde_json::{Value, json};
 
+#[rustfmt::skip]
+pub static SET: Command = Command {
+    path: "set",
+    about: "Set specific features on objects",
+    examples: &[
+        ("Change a container's image", "set image deployment/web nginx=nginx:1.28"),
+    ],
+    children: &[
+        &env::ENV,
+        &template::IMAGE,
+        &template::RESOURCES,
+        &selector::SELECTOR,
+        &template::SERVICEACCOUNT,
+        &subject::SUBJECT,
+    ],
+    ..Command::EMPTY
+};
+
 const NO_RESOURCES: &str =
     "one or more resources must be specified as <resource> <name> or <resource>/<name>";
 
-/// Runs a subcommand of `set`.
-///
-/// # Errors
-/// The command line's, the server's.
-pub async fn run(cx: &Cx) -> Outcome {
+/// The checks of the command line that all subcommands share.
+fn check_usage(cx: &Cx) -> Outcome {
     if cx.bool("local") && cx.text("dry-run") == "server" {
         return fail(
             "cannot specify --local and --dry-run=server - did you mean --dry-run=client?",
@@ -33,12 +49,7 @@ pub async fn run(cx: &Cx) -> Outcome {
     if cx.bool("all") && cx.flags.has("selector") && !cx.text("selector").is_empty() {
         return fail("cannot set --all and --selector at the same time");
     }
-    match cx.command {
-        "set env" => env::run(cx).await,
-        "set selector" => selector::run(cx).await,
-        "set subject" => subject::run(cx).await,
-        _ => template::run(cx).await,
-    }
+    Ok(())
 }
 
 /// Whether files name the objects.

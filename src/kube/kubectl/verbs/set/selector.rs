@@ -1,12 +1,31 @@
 //! `kubectl set selector`.
 
 use super::{Words, each};
+use crate::command::{Action, Command};
 use crate::cx::Cx;
 use crate::error::{Outcome, fail};
+use crate::flags;
 use crate::verbs::create::selector as selector_of;
 use serde_json::{Value, json};
 
-pub(super) async fn run(cx: &Cx) -> Outcome {
+#[rustfmt::skip]
+pub static SELECTOR: Command = Command {
+    path: "set selector",
+    about: "Set the selector on a resource",
+    usage: "(-f FILENAME | TYPE NAME) EXPRESSIONS [--resource-version=version]",
+    flags: &[flags::PRINTING, &[
+        flags::ALL, flags::DRY_RUN, flags::FIELD_MANAGER.default("kubectl-set"), flags::FILENAME,
+        flags::LOCAL, flags::RECORD, flags::RECURSIVE.default("true"), flags::RESOURCE_VERSION,
+    ]],
+    examples: &[
+        ("Send a Service's traffic to other Pods", "set selector service web app=web,track=stable"),
+    ],
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
+
+async fn run(cx: &Cx) -> Outcome {
+    super::check_usage(cx)?;
     let Some((selector, resources)) = cx.args().split_last() else {
         return fail("one selector is required");
     };

@@ -1,14 +1,36 @@
 //! `kubectl set subject`.
 
 use super::{Words, each};
+use crate::command::{Action, Command};
 use crate::cx::Cx;
 use crate::error::{Outcome, fail};
+use crate::flags;
+use go::pflag::{Flag, Kind};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
+#[rustfmt::skip]
+pub static SUBJECT: Command = Command {
+    path: "set subject",
+    about: "Update the user, group, or service account in a role binding or cluster role binding",
+    usage: "(-f FILENAME | TYPE NAME) [--user=username] [--group=groupname] [--serviceaccount=namespace:serviceaccountname] [--dry-run=server|client|none]",
+    flags: &[flags::PRINTING, flags::FILES, &[
+        flags::ALL, flags::DRY_RUN, flags::FIELD_MANAGER.default("kubectl-set"), flags::GROUP,
+        flags::LOCAL, flags::SELECTOR, flags::SERVICEACCOUNT,
+        Flag::new("user", Kind::Array, "", "The kubeconfig user to use."),
+    ]],
+    examples: &[
+        ("Add a user to a binding", "set subject rolebinding editors --user=jane"),
+        ("Add a service account to a binding", "set subject clusterrolebinding viewers --serviceaccount=default:robot"),
+    ],
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
+
 const GROUP: &str = "rbac.authorization.k8s.io";
 
-pub(super) async fn run(cx: &Cx) -> Outcome {
+async fn run(cx: &Cx) -> Outcome {
+    super::check_usage(cx)?;
     let new = subjects(cx)?;
     if new.is_empty() {
         return fail("you must specify at least one value of user, group or serviceaccount");

@@ -2,12 +2,70 @@
 //! templates.
 
 use super::{NO_RESOURCES, Words, each, from_files};
+use crate::command::{Action, Arguments, Command};
 use crate::cx::Cx;
 use crate::error::{Outcome, fail};
+use crate::flags;
 use crate::source::Item;
+use go::pflag::{Flag, Kind};
 use serde_json::{Value, json};
 
-pub(super) async fn run(cx: &Cx) -> Outcome {
+#[rustfmt::skip]
+pub static IMAGE: Command = Command {
+    path: "set image",
+    about: "Update the image of a pod template",
+    usage: "(-f FILENAME | TYPE NAME) CONTAINER_NAME_1=CONTAINER_IMAGE_1 ... CONTAINER_NAME_N=CONTAINER_IMAGE_N",
+    flags: &[flags::PRINTING, flags::FILES, &[
+        flags::ALL, flags::DRY_RUN, flags::FIELD_MANAGER.default("kubectl-set"), flags::LOCAL,
+        flags::RECORD, flags::SELECTOR,
+    ]],
+    examples: &[
+        ("Change the image of the nginx container", "set image deployment/web nginx=nginx:1.28"),
+        ("Change the image of all containers", "set image deployment/web *=nginx:1.28"),
+    ],
+    arguments: Arguments::OneObject(&["daemonsets", "deployments", "pods", "cronjobs", "replicasets", "replicationcontrollers", "statefulsets"]),
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static RESOURCES: Command = Command {
+    path: "set resources",
+    about: "Update resource requests/limits on objects with pod templates",
+    usage: "(-f FILENAME | TYPE NAME) ([--limits=LIMITS & --requests=REQUESTS]",
+    flags: &[flags::PRINTING, flags::FILES, &[
+        flags::ALL, flags::CONTAINERS, flags::DRY_RUN, flags::FIELD_MANAGER.default("kubectl-set"),
+        flags::LOCAL, flags::RECORD, flags::SELECTOR,
+        Flag::new("limits", Kind::Text, "", "The container's resource limits, e.g. cpu=200m,memory=512Mi."),
+        Flag::new("requests", Kind::Text, "", "The container's resource requests, e.g. cpu=100m,memory=256Mi."),
+    ]],
+    examples: &[
+        ("Set requests and limits for all containers", "set resources deployment web --requests=cpu=100m,memory=128Mi --limits=memory=256Mi"),
+        ("Set a limit for one container", "set resources deployment web -c=nginx --limits=cpu=200m"),
+    ],
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
+
+#[rustfmt::skip]
+pub static SERVICEACCOUNT: Command = Command {
+    path: "set serviceaccount",
+    aliases: &["sa"],
+    about: "Update the service account of a resource",
+    usage: "(-f FILENAME | TYPE NAME) SERVICE_ACCOUNT",
+    flags: &[flags::PRINTING, flags::FILES, &[
+        flags::ALL, flags::DRY_RUN, flags::FIELD_MANAGER.default("kubectl-set"), flags::LOCAL,
+        flags::RECORD,
+    ]],
+    examples: &[
+        ("Run the Pods under another service account", "set serviceaccount deployment web robot"),
+    ],
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
+
+async fn run(cx: &Cx) -> Outcome {
+    super::check_usage(cx)?;
     let args = cx.args();
     match cx.command {
         "set serviceaccount" => {
@@ -143,7 +201,7 @@ fn set_images(spec: &mut Value, changes: &[String]) -> Outcome {
         if !found {
             return fail(format!(
                 "unable to find container named {}",
-                kube_api::gofmt::quote(name)
+                go::quote(name)
             ));
         }
     }

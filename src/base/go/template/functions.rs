@@ -1,0 +1,319 @@
+//! The functions (`text/template/funcs.go`), and kubectl's own.
+
+use super::eval::Found;
+use crate::{fmt::verb_v, quote};
+use base64::Engine as _;
+use serde_json::Value;
+use std::cmp::Ordering;
+
+pub(super) const NAMES: &[&str] = &[
+    "and",
+    "base64decode",
+    "eq",
+    "exists",
+    "ge",
+    "gt",
+    "html",
+    "index",
+    "le",
+    "len",
+    "lt",
+    "ne",
+    "not",
+    "or",
+    "print",
+    "printf",
+    "println",
+    "slice",
+    "urlquery",
+];
+
+/// Empty and zero values are false.
+pub(super) fn truth(value: &Found) -> bool {
+    match value {
+        None | Some(Value::Null) => false,
+        Some(Value::Bool(b)) => *b,
+        Some(Value::Number(n)) => n.as_f64() != Some(0.0),
+        Some(Value::String(s)) => !s.is_empty(),
+        Some(Value::Array(items)) => !items.is_empty(),
+        Some(Value::Object(map)) => !map.is_empty(),
+    }
+}
+
+fn shown(value: &Found) -> String {
+    value.as_ref().map_or_else(|| "<nil>".to_owned(), verb_v)
+}
+
+/// Calls a function; the error is what it says of itself.
+pub(super) fn call(name: &str, args: Vec<Found>) -> Result<Found, String> {
+    let least = match name {
+        "print" | "println" | "urlquery" | "html" => 0,
+        "eq" | "ne" | "lt" | "le" | "gt" | "ge" => 2,
+        _ => 1,
+    };
+    if args.len() < least {
+        return Err(format!(
+            "wrong number of args for {name}: want at least {least} got {}",
+            args.len()
+        ));
+    }
+    let text = |text: String| Ok(Some(Value::from(text)));
+    match name {
+        "and" | "or" => Ok(args.into_iter().next_back().flatten()),
+        "not" => Ok(Some(Value::from(!truth(&args[0])))),
+        "eq" => {
+            for other in &args[1..] {
+                if equal(&args[0], other)? {
+                    return Ok(Some(Value::from(true)));
+                }
+            }
+            Ok(Some(Value::from(false)))
+        }
+        "ne" => Ok(Some(Value::from(!equal(&args[0], &args[1])?))),
+        "lt" | "le" | "gt" | "ge" => {
+            let order = order(&args[0], &args[1])?;
+            Ok(Some(Value::from(match name {
+                "lt" => order == Ordering::Less,
+                "le" => order != Ordering::Greater,
+                "gt" => order == Ordering::Greater,
+                _ => order != Ordering::Less,
+            })))
+        }
+        "len" => match &args[0] {
+            Some(Value::String(s)) => Ok(Some(Value::from(s.len()))),
+            Some(Value::Array(items)) => Ok(Some(Value::from(items.len()))),
+            Some(Value::Object(map)) => Ok(Some(Value::from(map.len()))),
+            None => Err("len of nil pointer".to_owned()),
+            Some(other) => Err(format!("len of type {}", type_of(other))),
+        },
+        "index" => args[1..].iter().try_fold(args[0].clone(), index),
+        "exists" => {
+            let found = args[1..].iter().try_fold(args[0].clone(), index);
+            Ok(Some(Value::from(found.is_ok_and(|found| found.is_some()))))
+        }
+        "slice" => slice(&args),
+        "print" => text(print(&args)),
+        "println" => text(args.iter().map(shown).collect::<Vec<_>>().join(" ") + "\n"),
+        "printf" => text(printf(&shown(&args[0]), &args[1..])),
+        "html" => text(escape_html(&print(&args))),
+        "urlquery" => text(query_escape(&print(&args))),
+        _ => {
+            let encoded = shown(&args[0]);
+            let decoded = base64::engine::general_purpose::STANDARD.decode(&encoded);
+            match decoded {
+                Ok(bytes) => text(String::from_utf8_lossy(&bytes).into_owned()),
+                Err(e) => {
+                    let at = match e {
+                        base64::DecodeError::InvalidByte(at, _) => at,
+                        _ => encoded.len() / 4 * 4,
+                    };
+                    Err(format!(
+                        "base64 decode failed: illegal base64 data at input byte {at}"
+                    ))
+                }
+            }
+        }
+    }
+}
+
+fn type_of(value: &Value) -> &'static str {
+    match value {
+        Value::Null => "nil",
+        Value::Bool(_) => "bool",
+        Value::Number(n) if n.is_f64() => "float64",
+        Value::Number(_) => "int64",
+        Value::String(_) => "string",
+        Value::Array(_) => "[]interface {}",
+        Value::Object(_) => "map[string]interface {}",
+    }
+}
+
+fn order(a: &Found, b: &Found) -> Result<Ordering, String> {
+    let incompatible = || "incompatible types for comparison".to_owned();
+    match (a, b) {
+        (Some(Value::String(a)), Some(Value::String(b))) => Ok(a.cmp(b)),
+        (Some(Value::Number(a)), Some(Value::Number(b))) if a.is_f64() == b.is_f64() => {
+            let (a, b) = (a.as_f64(), b.as_f64());
+            a.partial_cmp(&b).ok_or_else(incompatible)
+        }
+        (Some(Value::Bool(_) | Value::Array(_) | Value::Object(_)), _) => {
+            Err("invalid type for comparison".to_owned())
+        }
+        _ => Err(incompatible()),
+    }
+}
+
+fn equal(a: &Found, b: &Found) -> Result<bool, String> {
+    match (a, b) {
+        (Some(Value::Array(_) | Value::Object(_)), _) => {
+            Err("non-comparable type in comparison".to_owned())
+        }
+        (None, _) | (_, None) => Ok(a.is_none() && b.is_none()),
+        (Some(Value::Bool(a)), Some(Value::Bool(b))) => Ok(a == b),
+        _ => order(a, b).map(Ordering::is_eq),
+    }
+}
+
+/// An element of a list by its number, or of a map by its key.
+fn index(value: Found, by: &Found) -> Result<Found, String> {
+    match (value, by) {
+        (None, _) => Err("index of untyped nil".to_owned()),
+        (Some(Value::Object(mut map)), Some(Value::String(key))) => Ok(map.remove(key)),
+        (Some(Value::Array(mut items)), Some(Value::Number(n))) => {
+            let at = n.as_u64().and_then(|n| usize::try_from(n).ok());
+            match at.filter(|at| *at < items.len()) {
+                Some(at) => Ok(Some(items.swap_remove(at))),
+                None => Err(format!("index out of range: {n}")),
+            }
+        }
+        (Some(Value::Array(_) | Value::Object(_)), Some(by)) => Err(format!(
+            "cannot index slice/array with type {}",
+            type_of(by)
+        )),
+        (Some(other), _) => Err(format!("can't index item of type {}", type_of(&other))),
+    }
+}
+
+fn slice(args: &[Found]) -> Result<Found, String> {
+    let length = match &args[0] {
+        Some(Value::String(s)) => s.len(),
+        Some(Value::Array(items)) => items.len(),
+        _ => return Err(format!("can't slice item {}", shown(&args[0]))),
+    };
+    let bound = |at: usize, default: usize| match args.get(at) {
+        None => Ok(default),
+        Some(found) => {
+            let number = found.as_ref().and_then(Value::as_u64);
+            let number = number.and_then(|n| usize::try_from(n).ok());
+            let number = number.filter(|n| *n <= length);
+            number.ok_or_else(|| format!("index out of range: {}", shown(found)))
+        }
+    };
+    let (from, to) = (bound(1, 0)?, bound(2, length)?);
+    if from > to {
+        return Err(format!("invalid slice index: {from} > {to}"));
+    }
+    Ok(match &args[0] {
+        Some(Value::Array(items)) => Some(Value::from(items[from..to].to_vec())),
+        Some(Value::String(s)) => {
+            let bytes = &s.as_bytes()[from..to];
+            Some(Value::from(String::from_utf8_lossy(bytes).as_ref()))
+        }
+        _ => None,
+    })
+}
+
+/// Blanks stand between two values of which none is a text.
+fn print(args: &[Found]) -> String {
+    let is_text = |value: &Found| matches!(value, Some(Value::String(_)));
+    let mut out = String::new();
+    for (at, value) in args.iter().enumerate() {
+        if at > 0 && !is_text(value) && !is_text(&args[at - 1]) {
+            out.push(' ');
+        }
+        out.push_str(&shown(value));
+    }
+    out
+}
+
+fn escape_html(text: &str) -> String {
+    let mut out = String::new();
+    for c in text.chars() {
+        match c {
+            '<' => out.push_str("&lt;"),
+            '>' => out.push_str("&gt;"),
+            '&' => out.push_str("&amp;"),
+            '"' => out.push_str("&#34;"),
+            '\'' => out.push_str("&#39;"),
+            other => out.push(other),
+        }
+    }
+    out
+}
+
+/// `%-20s`, `%5d`, `%.2f`: flags, width, precision and the verb.
+fn printf(format: &str, args: &[Found]) -> String {
+    let mut out = String::new();
+    let mut args = args.iter();
+    let mut rest = format;
+    while let Some(at) = rest.find('%') {
+        out.push_str(&rest[..at]);
+        let spec = &rest[at + 1..];
+        let Some(end) =
+            spec.find(|c: char| !matches!(c, '-' | '+' | ' ' | '#' | '.') && !c.is_ascii_digit())
+        else {
+            return out + "%!(NOVERB)";
+        };
+        let verb = spec[end..].chars().next().unwrap_or_default();
+        rest = &spec[end + verb.len_utf8()..];
+        if verb == '%' {
+            out.push('%');
+            continue;
+        }
+        let Some(value) = args.next() else {
+            out.push_str(&format!("%!{verb}(MISSING)"));
+            continue;
+        };
+        let (width, precision) = spec[..end].split_once('.').unwrap_or((&spec[..end], ""));
+        let precision: Option<usize> = precision.parse().ok();
+        let flags = width.len() - width.trim_start_matches(['-', '+', ' ', '#', '0']).len();
+        let (flags, width) = width.split_at(flags);
+        let width: usize = width.parse().unwrap_or(0);
+        let text = one(verb, value, precision, flags);
+        let missing = width.saturating_sub(text.chars().count());
+        match (flags.contains('-'), flags.contains('0')) {
+            (true, _) => out.push_str(&format!("{text}{}", " ".repeat(missing))),
+            (_, true) => out.push_str(&format!("{}{text}", "0".repeat(missing))),
+            _ => out.push_str(&format!("{}{text}", " ".repeat(missing))),
+        }
+    }
+    out.push_str(rest);
+    let extra: Vec<String> = args
+        .map(|value| match value {
+            Some(value) => format!("{}={}", type_of(value), verb_v(value)),
+            None => "<nil>".to_owned(),
+        })
+        .collect();
+    if !extra.is_empty() {
+        out.push_str(&format!("%!(EXTRA {})", extra.join(", ")));
+    }
+    out
+}
+
+/// One value by its verb.
+fn one(verb: char, value: &Found, precision: Option<usize>, flags: &str) -> String {
+    let sign = if flags.contains('+') { "+" } else { "" };
+    match (verb, value) {
+        ('v', value) => shown(value),
+        ('s', Some(Value::String(s))) => match precision {
+            Some(most) => s.chars().take(most).collect(),
+            None => s.clone(),
+        },
+        ('s', Some(value @ (Value::Array(_) | Value::Object(_)))) => verb_v(value),
+        ('q', Some(Value::String(s))) => quote(s),
+        ('x', Some(Value::String(s))) => s.bytes().map(|b| format!("{b:02x}")).collect(),
+        ('t', Some(Value::Bool(b))) => b.to_string(),
+        ('d', Some(Value::Number(n))) if !n.is_f64() => match n.as_i64() {
+            Some(n) if n >= 0 => format!("{sign}{n}"),
+            _ => n.to_string(),
+        },
+        ('x', Some(Value::Number(n))) if !n.is_f64() => n
+            .as_i64()
+            .map_or_else(|| n.to_string(), |n| format!("{n:x}")),
+        ('f', Some(Value::Number(n))) if n.is_f64() => {
+            format!("{:.*}", precision.unwrap_or(6), n.as_f64().unwrap_or(0.0))
+        }
+        (verb, Some(value)) => format!("%!{verb}({}={})", type_of(value), verb_v(value)),
+        (verb, None) => format!("%!{verb}(<nil>)"),
+    }
+}
+
+/// `url.QueryEscape`.
+fn query_escape(text: &str) -> String {
+    let escape = |byte: u8| match byte {
+        b' ' => "+".to_owned(),
+        _ if byte.is_ascii_alphanumeric() || b"-_.~".contains(&byte) => char::from(byte).into(),
+        _ => format!("%{byte:02X}"),
+    };
+    text.bytes().map(escape).collect()
+}

@@ -1,0 +1,205 @@
+//! The flags of Kubernetes' servers: the control plane and the kubelet.
+//!
+//! Each program knows all flags of the real one, so that none in a real manifest is reported as
+//! unknown. Flags that only tune are accepted and ignored; flags that would enable a missing
+//! feature are refused. Source: the programs' reference pages, and CHANGELOG-1.32.
+
+use go::pflag::{self, Flag, FlagSet};
+
+/// The flags that all of these programs have, besides `--help`.
+const COMMON: &[Flag] = &[
+    Flag::new("v", pflag::Kind::Level, "0", "").short('v'),
+    Flag::new("version", pflag::Kind::Bool, "false", ""),
+];
+
+/// The type of a flag, or why it has no effect.
+#[derive(Debug, Clone, Copy)]
+pub enum Kind {
+    /// A string, or a comma-separated list.
+    Value,
+    /// A boolean.
+    Switch,
+    /// An integer.
+    Int,
+    /// A duration such as `1h30m`.
+    Duration,
+    /// Takes a value, and is ignored for this reason.
+    Accepted(&'static str),
+    /// A boolean that is ignored for this reason.
+    AcceptedSwitch(&'static str),
+    /// Refused for this reason.
+    Refused(&'static str),
+}
+
+/// A program's flags.
+#[derive(Debug, Clone, Copy)]
+pub struct Table {
+    /// The flags that the program implements or explains.
+    pub own: &'static [(&'static str, Kind)],
+    /// The real program's other flags, one per line: `NAME bool|value accept|refuse [EXCEPTION]`.
+    /// The value `EXCEPTION` gets the opposite treatment.
+    pub beyond: &'static str,
+}
+
+impl Table {
+    /// Each flag of `beyond` with its rule, such as `refuse false`.
+    fn others(&self) -> impl Iterator<Item = (Flag, &'static str)> {
+        self.beyond.lines().filter_map(|line| {
+            let (name, rest) = line.split_once(' ')?;
+            let (kind, rule) = match rest.split_once(' ')? {
+                ("bool", rule) => (pflag::Kind::Bool, rule),
+                (_, rule) => (pflag::Kind::Text, rule),
+            };
+            Some((Flag::new(name, kind, "", ""), rule))
+        })
+    }
+
+    /// Parses a command line, given without the program's name.
+    ///
+    /// # Errors
+    /// pflag's message, or why a flag is not supported.
+    pub fn parse(&self, words: &[String]) -> Result<Flags, String> {
+        let own = self.own.iter().map(|&(name, kind)| {
+            let flag = |kind| Flag::new(name, kind, "", "");
+            match kind {
+                Kind::Value | Kind::Accepted(_) => flag(pflag::Kind::Text),
+                Kind::Switch | Kind::AcceptedSwitch(_) => flag(pflag::Kind::Bool),
+                Kind::Int => flag(pflag::Kind::Int),
+                Kind::Duration => flag(pflag::Kind::Duration),
+                Kind::Refused(_) => flag(pflag::Kind::Text).implied(""),
+            }
+        });
+        let all: Vec<Flag> = own.chain(self.others().map(|(flag, _)| flag)).collect();
+        let mut set = FlagSet::new(&all, COMMON).allow_underscores();
+        set.parse(words)?;
+        for (name, _) in set.uses() {
+            if let Some(reason) = self.refusal(name, &set.shown(name).unwrap_or_default()) {
+                return Err(format!("flag --{name} is not supported: {reason}"));
+            }
+        }
+        Ok(Flags(set))
+    }
+
+    fn refusal(&self, name: &str, value: &str) -> Option<&'static str> {
+        if let Some((_, Kind::Refused(reason))) = self.own.iter().find(|flag| flag.0 == name) {
+            return Some(reason);
+        }
+        let (_, rule) = self.others().find(|(flag, _)| flag.name == name)?;
+        let is_exception = rule.split(' ').nth(1) == Some(value);
+        (rule.starts_with("refuse") != is_exception)
+            .then_some("kubedrill does not implement this feature")
+    }
+
+    /// The usage text, which lists all flags.
+    pub fn usage(&self, program: &str) -> String {
+        let mut text = format!("Usage:\n  {program} [flags]\n\nFlags:\n");
+        for (name, kind) in self.own {
+            text += &match kind {
+                Kind::Refused(why) => format!("      --{name} (not supported: {why})\n"),
+                Kind::Accepted(why) | Kind::AcceptedSwitch(why) => {
+                    format!("      --{name} (accepted: {why})\n")
+                }
+                _ => format!("      --{name}\n"),
+            };
+        }
+        text += "  -h, --help\n  -v, --v\n      --version\n\nAccepted or refused by name:\n";
+        for (flag, rule) in self.others() {
+            text += &format!("      --{} ({rule})\n", flag.name);
+        }
+        text
+    }
+}
+
+/// A parsed command line. All values have been checked against their flag's [`Kind`].
+#[derive(Debug, Clone, Default)]
+pub struct Flags(FlagSet);
+
+impl Flags {
+    /// The positional arguments.
+    pub fn args(&self) -> Vec<String> {
+        self.0.text_args()
+    }
+
+    /// The last value of a flag, even if it is empty; `None` if the flag is not set.
+    pub fn given(&self, name: &str) -> Option<&str> {
+        self.0.changed(name).then(|| self.0.text(name))
+    }
+
+    /// The last value of a flag; `None` if it is not set or empty.
+    pub fn get(&self, name: &str) -> Option<&str> {
+        self.given(name).filter(|value| !value.is_empty())
+    }
+
+    /// All non-empty values of a flag, split at commas.
+    pub fn all(&self, name: &str) -> Vec<String> {
+        self.0
+            .uses()
+            .iter()
+            .filter(|(used, _)| *used == name)
+            .flat_map(|(_, value)| value.split(','))
+            .filter(|value| !value.is_empty())
+            .map(str::to_owned)
+            .collect()
+    }
+
+    /// The value of a [`Kind::Switch`], or `default` if it is not set.
+    pub fn switch(&self, name: &str, default: bool) -> bool {
+        self.given(name).map_or(default, |_| self.0.boolean(name))
+    }
+
+    /// The value of a [`Kind::Int`], or `default` if it is not set.
+    pub fn number(&self, name: &str, default: i64) -> i64 {
+        self.given(name).map_or(default, |_| self.0.int(name))
+    }
+
+    /// The value of a [`Kind::Duration`], or the default if it is not set; 0 if it is negative.
+    pub fn duration_ms(&self, name: &str, default_ms: u64) -> u64 {
+        self.given(name).map_or(default_ms, |_| {
+            u64::try_from(self.0.duration(name) / 1_000_000).unwrap_or(0)
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TABLE: Table = Table {
+        own: &[
+            ("name", Kind::Value),
+            ("on", Kind::Switch),
+            ("event-ttl", Kind::Duration),
+            ("profiling", Kind::AcceptedSwitch("")),
+            ("cloud", Kind::Refused("there is no cloud")),
+        ],
+        beyond: "qps value accept\nlogs bool refuse false\nlock value accept none\n",
+    };
+
+    fn parse(line: &str) -> Result<Flags, String> {
+        TABLE.parse(&line.split(' ').map(str::to_owned).collect::<Vec<_>>())
+    }
+
+    #[test]
+    fn values_are_parsed_like_pflag() {
+        let flags =
+            parse("-v=2 --name=a,b --profiling --on=1 --name c --event_ttl 1h1.5s").unwrap();
+        assert_eq!(flags.get("name"), Some("c"));
+        assert_eq!(flags.all("name"), ["a", "b", "c"]);
+        assert_eq!(flags.number("v", 0), 2);
+        assert_eq!(flags.duration_ms("event-ttl", 0), 3_601_500);
+        assert!(flags.switch("on", false));
+        assert!(!parse("--on=0").unwrap().switch("on", true));
+        assert!(parse("--on=maybe").is_err());
+    }
+
+    #[test]
+    fn flags_that_enable_a_missing_feature_are_refused() {
+        assert!(parse("--qps 5 --logs=0 --lock=lease").is_ok());
+        for line in ["--logs --on", "--lock none", "--cloud", "--cloud x"] {
+            assert!(
+                parse(line).unwrap_err().contains(" is not supported: "),
+                "{line}"
+            );
+        }
+    }
+}

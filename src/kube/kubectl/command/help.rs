@@ -1,0 +1,120 @@
+//! What `--help` prints, in the shape of Google's: what the command does, examples,
+//! flags, how it is called.
+
+use super::{Action, Command};
+use crate::flags::GLOBAL;
+use crate::wrap::{indent, wrap};
+use go::pflag::{Flag, Kind};
+use std::fmt::Write as _;
+
+/// Texts are broken so that lines are no longer.
+pub const WIDTH: usize = 96;
+
+const MORE: &str = "Use \"kubectl options\" for a list of global command-line options (applies to all commands).\n";
+
+/// The help of the program.
+fn overview(root: &Command) -> String {
+    let mut out = String::from("kubectl controls the Kubernetes cluster manager.\n\nCommands:\n");
+    listing(root, &mut out);
+    out.push_str("\nUsage:\n  kubectl [flags] [options]\n\nUse \"kubectl <command> --help\" for more information about a given command.\n");
+    out.push_str(MORE);
+    out
+}
+
+/// The help of a group of commands.
+fn group(command: &Command) -> String {
+    let mut out = format!("{}.\n", command.about);
+    aliases(command, &mut out);
+    examples(command, &mut out);
+    out.push_str("\nAvailable Commands:\n");
+    listing(command, &mut out);
+    // Writing to a String cannot fail.
+    let _ = write!(
+        out,
+        "\nUsage:\n  kubectl {} SUBCOMMAND [options]\n\nUse \"kubectl {} <command> --help\" for more information about a given command.\n{MORE}",
+        command.path, command.path
+    );
+    out
+}
+
+/// The help of one command.
+pub fn of(command: &Command) -> String {
+    match command.action {
+        Action::Group if command.is_root() => overview(command),
+        Action::Group => group(command),
+        _ => runnable(command),
+    }
+}
+
+fn runnable(command: &Command) -> String {
+    let mut out = format!("{}.\n", command.about);
+    aliases(command, &mut out);
+    examples(command, &mut out);
+    if command.listed().next().is_some() {
+        out.push_str("\nAvailable Commands:\n");
+        listing(command, &mut out);
+    }
+    let own = command.flags.concat();
+    if !own.is_empty() {
+        out.push_str("\nOptions:\n");
+        out.push_str(&options(own));
+    }
+    let usage = format!("kubectl {} {}", command.path, command.usage);
+    let end = if usage.contains("[flags]") {
+        ""
+    } else {
+        " [options]"
+    };
+    let usage = usage.replace("[flags]", "[options]");
+    // Writing to a String cannot fail.
+    let _ = write!(out, "\nUsage:\n  {}{end}\n\n{MORE}", usage.trim_end());
+    out
+}
+
+/// The flags that every command has.
+pub fn globals() -> String {
+    options(GLOBAL.to_vec())
+}
+
+fn listing(parent: &Command, out: &mut String) {
+    for command in parent.listed() {
+        *out += &format!("  {:<20}{}\n", command.name(), command.about);
+    }
+}
+
+fn aliases(command: &Command, out: &mut String) {
+    if command.aliases.is_empty() {
+        return;
+    }
+    let name = command.name();
+    // Writing to a String cannot fail.
+    let _ = writeln!(out, "\nAliases:\n{name}, {}", command.aliases.join(", "));
+}
+
+fn examples(command: &Command, out: &mut String) {
+    for (at, (about, line)) in command.examples.iter().enumerate() {
+        out.push_str(if at == 0 { "\nExamples:\n" } else { "\n" });
+        // Writing to a String cannot fail.
+        let _ = writeln!(out, "  # {about}\n  kubectl {line}");
+    }
+}
+
+/// Each flag with its default, and below what it means.
+fn options(mut flags: Vec<Flag>) -> String {
+    flags.retain(|flag| flag.deprecated.is_none());
+    flags.sort_by_key(|flag| flag.name);
+    let parts = flags.iter().map(|flag| {
+        let default = match flag.kind {
+            Kind::Text => format!("'{}'", flag.default),
+            Kind::List | Kind::Array => format!("[{}]", flag.default),
+            _ => flag.default.to_owned(),
+        };
+        format!("    {}={default}:\n{}", flag.names(), wrapped(flag.help))
+    });
+    parts.collect::<Vec<_>>().join("\n")
+}
+
+/// The text, indented, in lines of at most [`WIDTH`] letters.
+fn wrapped(text: &str) -> String {
+    indent(&wrap(text, WIDTH - 8), 8) + "\n"
+}

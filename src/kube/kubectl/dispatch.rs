@@ -1,0 +1,97 @@
+//! Finds the command that a command line names, parses its flags and runs it.
+
+#[cfg(test)]
+mod tests;
+
+use crate::command::{Action, Command, help};
+use crate::cx::{Cx, put};
+use crate::error::{Error, Outcome, fail};
+use crate::flags::{Flags, usage};
+use crate::verbs::{KUBECTL, worse};
+use go::cobra;
+use go::pflag::FlagSet;
+
+/// Runs a command line, given without the program's name.
+///
+/// # Errors
+/// The command line is invalid, or the command fails.
+pub async fn run(mut words: Vec<String>) -> Outcome {
+    if let Some(at) = KUBECTL.first_argument(&words)
+        && words[at] == "help"
+    {
+        words.remove(at);
+        if let Some(at) = KUBECTL.first_argument(&words)
+            && KUBECTL.find(&words).0.is_root()
+        {
+            eprintln!(
+                "Unknown help topic [`{}`]\n\n{}",
+                words[at],
+                help::of(&KUBECTL)
+            );
+            return Ok(());
+        }
+        words.push("--help".to_owned());
+    }
+    let (command, flags) = parse(&words)?;
+    for notice in flags.deprecation_notices() {
+        eprintln!("{notice}");
+    }
+    if flags.boolean("help") {
+        return put(&help::of(command));
+    }
+    cobra::check_required(&flags).map_err(Error::Message)?;
+    let cx = Cx::new(command.path, Flags::new(flags));
+    match command.action {
+        Action::Run(run) => run(&cx).await,
+        Action::Local(run) => run(&cx),
+        Action::Group | Action::Unsupported(_) => without_subcommand(command, cx.args()),
+    }
+}
+
+fn parse(words: &[String]) -> Outcome<(&'static Command, FlagSet)> {
+    let (command, rest) = KUBECTL.find(words);
+    let path = command.path;
+    if let Action::Unsupported(reason) = command.action {
+        return fail(format!(
+            "'kubectl {path}' is not supported by this kubectl: {reason}"
+        ));
+    }
+    if command.is_root()
+        && let Some(at) = command.first_argument(words)
+    {
+        return Err(unknown_command(&words[0], &words[at]));
+    }
+    let mut flags = command.flag_set();
+    match flags.parse(&rest) {
+        Ok(()) => Ok((command, flags)),
+        Err(error) if path == "diff" => usage(path, error).map_err(worse),
+        Err(error) if command.is_root() => {
+            fail(format!("{error}\nSee 'kubectl --help' for usage."))
+        }
+        Err(error) => fail(format!("{error}\nSee 'kubectl {path} --help' for usage.")),
+    }
+}
+
+fn unknown_command(first_word: &str, name: &str) -> Error {
+    // Google's kubectl first tries an unknown command as a plugin.
+    if first_word.starts_with('-') {
+        return Error::Verbatim(format!(
+            "Error: flags cannot be placed before plugin name: {first_word}"
+        ));
+    }
+    let names: Vec<&str> = KUBECTL.children.iter().map(|child| child.name()).collect();
+    Error::Message(cobra::unknown_command(name.as_bytes(), "kubectl", &names))
+}
+
+/// Runs a group. Google's groups differ in where they print their help and how they exit.
+fn without_subcommand(group: &Command, args: &[String]) -> Outcome {
+    match (group.path, args) {
+        ("" | "certificate", _) => put(&help::of(group)),
+        ("rollout", []) => put(&help::of(group)).and(Err(Error::Exit(1))),
+        (_, []) => Err(Error::Verbatim(help::of(group))),
+        (path, _) => usage(
+            path,
+            format!("unknown command {}", go::quote(&args.join(" "))),
+        ),
+    }
+}

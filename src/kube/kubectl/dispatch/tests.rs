@@ -1,0 +1,198 @@
+use super::*;
+
+/// Splits as a shell does, as far as quotes go.
+fn words(line: &str) -> Vec<String> {
+    let (mut words, mut word, mut quote, mut begun) = (Vec::new(), String::new(), None, false);
+    for c in line.chars() {
+        match (c, quote) {
+            ('\'', None) => (quote, begun) = (Some(c), true),
+            ('\'', Some(_)) => quote = None,
+            (' ', None) => {
+                if begun {
+                    words.push(std::mem::take(&mut word));
+                }
+                begun = false;
+            }
+            _ => {
+                word.push(c);
+                begun = true;
+            }
+        }
+    }
+    assert_eq!(quote, None, "an open quote: {line}");
+    if begun {
+        words.push(word);
+    }
+    words
+}
+
+fn descendants(parent: &Command) -> Vec<&'static Command> {
+    parent
+        .listed()
+        .flat_map(|child| [vec![child], descendants(child)].concat())
+        .collect()
+}
+
+#[test]
+fn words_lead_to_commands() {
+    for (line, path, rest) in [
+        ("-n x get pods -o wide", "get", "-n x pods -o wide"),
+        ("-o json get pods", "get", "-o json pods"),
+        (
+            "create deploy web --image=x",
+            "create deployment",
+            "web --image=x",
+        ),
+        ("create -f token", "create", "-f token"),
+        ("create -o name ns x", "create namespace", "-o name x"),
+        ("create secret generic a", "create secret generic", "a"),
+        (
+            "rollout -n y status deploy/x",
+            "rollout status",
+            "-n y deploy/x",
+        ),
+    ] {
+        let (command, found) = KUBECTL.find(&words(line));
+        assert_eq!((command.path, found), (path, words(rest)));
+    }
+}
+
+#[tokio::test]
+async fn invalid_command_lines_are_explained() {
+    for (line, message) in [
+        (
+            "gett",
+            "unknown command \"gett\" for \"kubectl\"\n\nDid you mean this?\n\tset\n\tget\n",
+        ),
+        (
+            "-A get pods",
+            "Error: flags cannot be placed before plugin name: -A",
+        ),
+        (
+            "rollout foo",
+            "unknown command \"foo\"\nSee 'kubectl rollout -h' for help and examples",
+        ),
+        (
+            "auth reconcile -f x",
+            "'kubectl auth reconcile' is not supported by this kubectl: use 'kubectl apply -f FILE' for roles and bindings",
+        ),
+        (
+            "create cronjob",
+            "required flag(s) \"image\", \"schedule\" not set",
+        ),
+        (
+            "wait --timeout=5y",
+            "invalid argument \"5y\" for \"--timeout\" flag: time: unknown unit \"y\" in duration \"5y\"\nSee 'kubectl wait --help' for usage.",
+        ),
+        (
+            "get --watch=maybe",
+            "invalid argument \"maybe\" for \"-w, --watch\" flag: strconv.ParseBool: parsing \"maybe\": invalid syntax\nSee 'kubectl get --help' for usage.",
+        ),
+    ] {
+        assert_eq!(run(words(line)).await.unwrap_err().to_string(), message);
+    }
+}
+
+#[test]
+fn own_flags_hide_global_ones() {
+    let flags = Flags::new(
+        parse(&words("create rolebinding --user=ann --cluster=c"))
+            .unwrap()
+            .1,
+    );
+    assert_eq!((flags.global("user"), flags.global("cluster")), ("", "c"));
+    assert_eq!(flags.list("user"), ["ann"]);
+}
+
+#[test]
+fn deprecated_flags_work_with_a_warning() {
+    let (_, flags) = parse(&words("scale a --record -n=x")).unwrap();
+    let notices: Vec<String> = flags.deprecation_notices().collect();
+    assert_eq!(
+        notices,
+        ["Flag --record has been deprecated, --record will be removed in the future"]
+    );
+    assert_eq!(
+        Flags::new(flags).spelled_out(),
+        "a --record=true --namespace=x"
+    );
+}
+
+#[test]
+fn every_command_is_reachable_and_has_valid_flags() {
+    for command in descendants(&KUBECTL) {
+        let path = command.path;
+        assert!(
+            std::ptr::eq(KUBECTL.find(&words(path)).0, command),
+            "{path}"
+        );
+        let (set, own) = (command.flag_set(), command.flags.concat());
+        for flag in set.flags() {
+            let name = flag.name;
+            assert!(
+                own.iter().filter(|other| other.name == name).count() <= 1,
+                "{path} --{name}"
+            );
+            if let Some(letter) = flag.short {
+                assert_eq!(set.by_shorthand(letter).unwrap().name, name, "{path}");
+            }
+            assert!(
+                flag.kind.parse(flag.default.as_bytes()).is_ok(),
+                "{path} --{name}"
+            );
+            assert!(!flag.help.is_empty(), "{path} --{name}");
+        }
+    }
+}
+
+#[test]
+fn every_command_has_valid_examples() {
+    for command in descendants(&KUBECTL) {
+        let path = command.path;
+        let is_trivial = ["completion", "options", "config "]
+            .iter()
+            .any(|start| path.starts_with(start));
+        assert!(is_trivial || !command.examples.is_empty(), "{path}");
+        for (about, line) in command.examples {
+            let (found, flags) = parse(&words(line)).expect(line);
+            // A group shows examples of its subcommands.
+            assert!(
+                words(found.path).starts_with(&words(path)),
+                "{path}: {line}"
+            );
+            cobra::check_required(&flags).expect(line);
+            assert!(about.len() <= 94 && !about.ends_with('.'), "{about}");
+        }
+    }
+}
+
+#[test]
+fn descriptions_are_no_wider_than_a_terminal() {
+    for command in descendants(&KUBECTL) {
+        let text = help::of(command);
+        let wide = text
+            .lines()
+            .find(|line| line.starts_with("        ") && line.len() > help::WIDTH);
+        assert_eq!(wide, None, "{}", command.path);
+    }
+    assert!(help::of(&KUBECTL).contains("\n  create              Create a resource"));
+}
+
+#[test]
+fn help_has_googles_shape() {
+    let text = help::of(KUBECTL.find(&words("create namespace")).0);
+    let parts = [
+        "Create a namespace with the specified name.\n\nAliases:\nnamespace, ns\n",
+        "\nExamples:\n  # Create a namespace\n  kubectl create namespace shop\n\n  # Only print the manifest\n",
+        "\nOptions:\n    --allow-missing-template-keys=true:\n        With -o jsonpath, ",
+        "\n\n    -o, --output='':\n        Output format: ",
+        "\nUsage:\n  kubectl create namespace NAME [options]\n\nUse \"kubectl options\" for a list",
+    ];
+    let mut rest = text.as_str();
+    for part in parts {
+        let at = rest
+            .find(part)
+            .unwrap_or_else(|| panic!("{part:?} is not in {rest}"));
+        rest = &rest[at + part.len()..];
+    }
+}
