@@ -62,7 +62,7 @@ pub(crate) fn missing(flags: &FlagSet) -> Vec<&Flag> {
     missing
 }
 
-/// Levenshtein's distance.
+/// The Levenshtein distance.
 fn distance(a: &str, b: &str) -> usize {
     let b: Vec<char> = b.chars().collect();
     let mut row: Vec<usize> = (0..=b.len()).collect();

@@ -1,22 +1,21 @@
-//! Completion in shells, for the programs that have the commands of a Go program.
+//! Shell completion, compatible with cobra's.
 //!
-//! A program prints a script (`completion bash|zsh|fish|powershell`), and the script asks
-//! the program by a hidden command, `__complete`, what may stand where the cursor is. The
-//! answers are those of cobra 1.8 (`completions.go`): a candidate a line, its description
-//! after a tab, and a number at the end that tells the shell what else it may do. So
-//! scripts that the reference prints work with our programs, and ours with the reference's.
+//! A program prints a script (`completion bash|zsh|fish|powershell`), which calls the hidden
+//! `__complete` command to get candidates. The output follows cobra 1.8 (`completions.go`): one
+//! candidate per line, a description after a tab, and a final numeric directive for the shell. So
+//! cobra's scripts work with our programs, and ours with cobra's.
 
 use std::io::Write;
 
 use crate::pflag::{Flag, FlagSet, Kind};
 
-/// In a script, the name of the program.
+/// The placeholder for the program's name in a script.
 const NAME: &str = "PROGRAM";
 
 /// The hidden command.
 const ASK: &str = "__complete";
 
-/// The hidden command that wants no descriptions.
+/// The variant of the hidden command that omits descriptions.
 const ASK_BRIEFLY: &str = "__completeNoDesc";
 
 /// What the shell may do beside offering the candidates (`ShellCompDirective`).
@@ -30,7 +29,7 @@ pub enum Directive {
     NoFiles = 4,
     /// Neither a space nor files.
     NoSpaceNoFiles = 6,
-    /// The candidates are endings of the files to offer.
+    /// The candidates are file extensions to filter by.
     FileEndings = 8,
 }
 
@@ -46,10 +45,10 @@ impl Directive {
     }
 }
 
-/// A word and what it means; the latter may be empty.
+/// A completion and its description, which may be empty.
 pub type Candidate = (String, &'static str);
 
-/// What may stand where the cursor is.
+/// The result of a completion request.
 #[derive(Debug)]
 pub struct Answer {
     /// In the order in which they are offered.
@@ -61,7 +60,7 @@ pub struct Answer {
 }
 
 impl Answer {
-    /// These candidates, without a complaint.
+    /// A successful result.
     pub fn of(candidates: Vec<Candidate>, directive: Directive) -> Self {
         Self {
             candidates,
@@ -70,7 +69,7 @@ impl Answer {
         }
     }
 
-    /// These words, which need no description.
+    /// A result without descriptions.
     pub fn words(words: impl IntoIterator<Item = String>, directive: Directive) -> Self {
         let candidates = words.into_iter().map(|word| (word, "")).collect();
         Self::of(candidates, directive)
@@ -84,9 +83,9 @@ impl Answer {
         }
     }
 
-    /// Writes the answer to `out`, and what only a script's author needs to see to `talk`.
+    /// Writes the candidates to `out` and diagnostics to `talk`.
     ///
-    /// Nothing is told of a failure to write: the shell that asked may be gone.
+    /// Write errors are ignored, since the shell may be gone.
     pub fn write(&self, described: bool, out: &mut dyn Write, talk: &mut dyn Write) {
         let mut told = String::new();
         if let Some(error) = &self.error {
@@ -137,7 +136,7 @@ pub fn script(shell: &str, program: &str, described: bool) -> Option<String> {
     })
 }
 
-/// What is asked for at the cursor.
+/// What is being completed.
 #[derive(Debug, PartialEq, Eq)]
 enum Wanted<'a> {
     /// A word of its own: a command, an argument, a flag.
@@ -146,13 +145,13 @@ enum Wanted<'a> {
     Value {
         /// The flag's long name.
         flag: &'static str,
-        /// What is there of the value.
+        /// The part of the value typed so far.
         typed: &'a str,
         /// Whether the flag is the word before, and not part of this one.
         apart: bool,
     },
-    /// The value of a flag that there is not, by the name that was typed. The words before
-    /// are parsed first: who finds them wrong says that.
+    /// The value of an unknown flag, with the name as typed. Errors in earlier words take
+    /// precedence.
     UnknownFlag(String),
 }
 

@@ -1,4 +1,4 @@
-//! How Go writes a span of time, and reads it.
+//! Formats and parses durations like Go.
 
 use std::{fmt::Write as _, time::Duration};
 
@@ -47,8 +47,8 @@ fn with_fraction(nanos: u128, scale: u128) -> String {
     format!("{whole}.{}", digits.trim_end_matches('0'))
 }
 
-/// Reads a span of time as Go writes it (`1m30s`, `100ms`), in nanoseconds. Those below
-/// zero are read, too, so that the caller can refuse them in its own words.
+/// Parses a Go duration (`1m30s`, `100ms`) into nanoseconds. Negative values are accepted, so that
+/// the caller can reject them with its own message.
 ///
 /// # Errors
 /// Go's texts (`time.ParseDuration`): `time: invalid duration "x"`,

@@ -1,4 +1,4 @@
-//! Sizes and spans for people, as `github.com/dustin/go-humanize` 1.0.0 writes them.
+//! Human-readable sizes and ages, as `github.com/dustin/go-humanize` 1.0.0 writes them.
 
 /// `20 kB`, `2.7 MB`: powers of 1000, one digit after the point below ten.
 pub fn bytes(count: u64) -> String {

@@ -12,13 +12,13 @@ pub fn compact(value: &Value) -> String {
     out
 }
 
-/// Indented JSON with a line break at its end, as kubectl's `-o json`.
+/// Indented JSON with a trailing newline, as kubectl's `-o json`.
 #[must_use]
 pub fn pretty(value: &Value) -> String {
     indented(value, "    ")
 }
 
-/// JSON with a line break at its end, each level behind one more `indent`.
+/// JSON with a trailing newline, indented by `indent` per level.
 #[must_use]
 pub fn indented(value: &Value, indent: &str) -> String {
     let mut out = String::new();

@@ -1,4 +1,4 @@
-//! Errors of the operating system in Go's words.
+//! System errors, worded as in Go.
 
 use std::{io, path::Path};
 
@@ -49,7 +49,7 @@ pub fn signal_name(signal: i32) -> String {
     name.to_owned()
 }
 
-/// An error of the operating system: `no such file or directory`.
+/// Go's message for a system error: `no such file or directory`.
 #[must_use]
 pub fn errno(error: &io::Error) -> String {
     plain(&error.to_string())

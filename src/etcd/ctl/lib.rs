@@ -1,14 +1,12 @@
-//! `etcdctl` and `etcdutl`, one file a command.
+//! `etcdctl` and `etcdutl`, with one file per command.
 //!
-//! Reference: etcd 3.5.16. What these print (standard output, standard error,
-//! exit status) equals what the reference prints; the side-by-side suite
-//! (`tests/it/etcdctl_side_by_side.rs`) compares the two. Only the help is in our
-//! own words, in the reference's layout.
+//! Standard output, standard error and exit statuses match etcd 3.5.16's, as checked by the
+//! side-by-side suite (`tests/it/etcdctl_side_by_side.rs`). Only the help texts are our own, in the
+//! original layout.
 
 #![forbid(unsafe_code)]
 
-/// Writes a line to standard error. Unlike `eprintln!` it does not mind when
-/// nobody reads there.
+/// Writes a line to standard error. Unlike `eprintln!` it doesn't panic on a closed pipe.
 macro_rules! tell {
     ($($text:tt)*) => {{
         let line = format!($($text)*);

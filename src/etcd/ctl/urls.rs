@@ -1,7 +1,6 @@
-//! URLs of members: what `client/pkg/types` of the reference accepts, and its
-//! words for what it doesn't.
+//! Validates member URLs like etcd's `client/pkg/types`, with the same error messages.
 
-/// A URL that no member can have.
+/// An invalid member URL.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum UrlError {
     /// Not a URL at all; the reason is `net/url`'s.
@@ -9,7 +8,7 @@ pub enum UrlError {
     Parse {
         /// As typed.
         url: String,
-        /// Why.
+        /// The cause.
         reason: String,
     },
     /// No port, or several.
@@ -26,7 +25,7 @@ pub enum UrlError {
     None,
 }
 
-/// Checks URLs; gives them without spaces around them, sorted.
+/// Validates URLs and returns them trimmed and sorted.
 pub fn check<T: AsRef<str>>(urls: &[T]) -> Result<Vec<String>, UrlError> {
     if urls.is_empty() {
         return Err(UrlError::None);

@@ -1,4 +1,4 @@
-//! What a member tells of itself and its peers at `/v2/stats` (`api/v2stats`, 3.5.16).
+//! Member and follower statistics for `/v2/stats` (`api/v2stats`, 3.5.16).
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -9,10 +9,10 @@ use jiff::Timestamp;
 use parking_lot::Mutex;
 use serde::Serialize;
 
-/// Appends that rates are taken from.
+/// Number of appends that rates are computed from.
 const SAMPLES: usize = 200;
 
-/// Appends of late, for their rate.
+/// Recent appends, for computing rates.
 #[derive(Default)]
 struct Rate(VecDeque<(Instant, usize)>);
 
@@ -24,7 +24,7 @@ impl Rate {
         self.0.push_back((Instant::now(), bytes));
     }
 
-    /// Appends and bytes a second; nothing after a second of silence.
+    /// Appends and bytes per second; zero after a second without any.
     fn per_second(&mut self) -> (f64, f64) {
         let (Some(first), Some(last)) = (self.0.front(), self.0.back()) else {
             return (0.0, 0.0);
@@ -73,12 +73,12 @@ impl Stats {
         }
     }
 
-    /// The member has come to lead.
+    /// Records that this member became the leader.
     pub(crate) fn leads(&self) {
         self.known.lock().lead(&self.id);
     }
 
-    /// A leader has sent an append.
+    /// Records an append received from the leader.
     pub(crate) fn received_append(&self, leader: u64, bytes: usize) {
         let mut known = self.known.lock();
         let leader = format!("{leader:x}");
@@ -91,7 +91,7 @@ impl Stats {
         known.received.1.add(bytes);
     }
 
-    /// An append was sent, as the leader.
+    /// Records an append sent to a follower.
     pub(crate) fn sent_append(&self, bytes: usize) {
         let mut known = self.known.lock();
         known.lead(&self.id);

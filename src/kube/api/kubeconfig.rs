@@ -1,12 +1,12 @@
 //! kubeconfig files as values: merging, choosing a context, changing entries.
 //!
-//! Reference: `k8s.io/client-go/tools/clientcmd` of Kubernetes 1.32. Reading
-//! and writing the files is the caller's business.
+//! Reference: `k8s.io/client-go/tools/clientcmd` of Kubernetes 1.32. Reading and writing the files
+//! is left to the caller.
 
 use serde_json::{Map, Value, json};
 use thiserror::Error;
 
-/// A kubeconfig that cannot serve, in kubectl's words.
+/// An invalid kubeconfig, with kubectl's error message.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum KubeconfigError {
     /// `--context` names a context that no file has.
@@ -65,7 +65,7 @@ const FILE_FIELDS: &[(Section, &str)] = &[
     (Section::Users, "tokenFile"),
 ];
 
-/// Parses one file's text; nothing gives an empty configuration.
+/// Parses one file's text; empty input gives an empty configuration.
 ///
 /// # Errors
 /// The text is not YAML, or not a mapping.
@@ -108,8 +108,7 @@ pub fn anchor_files(config: &mut Value, directory: &std::path::Path) {
     }
 }
 
-/// Makes the file names of an entry relative to a directory, if they are below it: the
-/// other way round.
+/// Makes an entry's file paths relative to a directory, if they are inside it.
 pub fn loosen_files(body: &mut Value, section: Section, directory: &std::path::Path) {
     for (_, field) in FILE_FIELDS.iter().filter(|(place, _)| *place == section) {
         let name = body[*field].as_str().map(std::path::Path::new);
@@ -154,8 +153,7 @@ pub fn entry<'c>(config: &'c Value, section: Section, name: &str) -> Option<&'c 
         .and_then(|e| e.get(section.body()))
 }
 
-/// Puts a body under a name, in place or (sorted by name) anew; says whether it
-/// was there.
+/// Replaces an entry or inserts it in name order. Returns whether it existed.
 pub fn set_entry(config: &mut Value, section: Section, name: &str, body: Value) -> bool {
     if !config[section.list()].is_array() {
         config[section.list()] = json!([]);
@@ -173,7 +171,7 @@ pub fn set_entry(config: &mut Value, section: Section, name: &str, body: Value) 
     false
 }
 
-/// Takes an entry away; says whether it was there.
+/// Removes an entry. Returns whether it existed.
 pub fn remove_entry(config: &mut Value, section: Section, name: &str) -> bool {
     let Some(entries) = config[section.list()].as_array_mut() else {
         return false;
@@ -187,8 +185,7 @@ pub fn remove_entry(config: &mut Value, section: Section, name: &str) -> bool {
     gone
 }
 
-/// What command-line flags put in the place of the file's values; empty means
-/// not given.
+/// Command-line overrides of the kubeconfig. Empty means not given.
 #[derive(Debug, Clone, Default)]
 pub struct Overrides {
     /// `--context`
@@ -216,7 +213,7 @@ pub struct Chosen {
     pub namespace_named: bool,
 }
 
-/// Chooses by the current context and the overrides.
+/// Resolves the current context, with overrides applied.
 ///
 /// # Errors
 /// An override, or the context, names an entry that does not exist.

@@ -1,7 +1,8 @@
-//! JSON of objects that Go has as structures: their fields stand in the structures' order
-//! and not by name. Google's kubectl prints what it makes itself like that.
+//! JSON with fields in Go struct order instead of alphabetical order. Google's kubectl prints the
+//! objects that it generates this way.
 //!
-//! The numbers of the protobuf form are in the same order, but for a few late fields.
+//! The order is taken from the protobuf field numbers, which match except for a few later
+//! additions.
 
 use crate::protobuf::place;
 use crate::resources;
@@ -10,7 +11,7 @@ use serde_json::Value;
 use std::fmt::Write as _;
 use std::sync::Arc;
 
-/// Indented JSON with a line break at its end; by name where the kind is not known.
+/// Indented JSON with a trailing newline. Unknown kinds are sorted by field name.
 #[must_use]
 pub fn json_pretty(object: &Value) -> String {
     let of = |field: &str| crate::object::text(object, field);
@@ -26,7 +27,7 @@ pub fn json_pretty(object: &Value) -> String {
     out
 }
 
-/// A line with so many levels before it.
+/// Starts a line indented by `depth` levels.
 fn line(depth: usize, out: &mut String) {
     out.push('\n');
     (0..depth).for_each(|_| out.push_str("    "));

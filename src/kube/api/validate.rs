@@ -1,8 +1,8 @@
-//! What Kubernetes refuses, with the paths, the texts and the order of the reference
-//! (apimachinery's `validation` and `pkg/apis/*/validation`, 1.37).
+//! Object validation, with the same field paths, messages and order as Kubernetes (apimachinery's
+//! `validation` and `pkg/apis/*/validation`, 1.37).
 //!
-//! A kind is a function over a `field::Field`, a rule a line of it. What a rule must say
-//! was asked of a real API server and stands in `cases/` and `kinds/cases.txt`.
+//! Each kind is a function over a `field::Field`, with about one line per rule. The expected errors
+//! were recorded from a real API server and are in `cases/` and `kinds/cases.txt`.
 
 use serde_json::Value;
 
@@ -73,7 +73,7 @@ impl std::fmt::Display for FieldError {
 }
 
 impl FieldError {
-    /// A value that can't be.
+    /// An invalid value.
     pub fn invalid(field: impl Into<String>, value: &Value, detail: &str) -> FieldError {
         FieldError {
             reason: "FieldValueInvalid",
@@ -85,7 +85,7 @@ impl FieldError {
             },
         }
     }
-    /// A value that must be there.
+    /// A missing required value.
     pub fn required(field: impl Into<String>, detail: &str) -> FieldError {
         FieldError {
             reason: "FieldValueRequired",

@@ -1,10 +1,9 @@
-//! The watch cache: the objects of one etcd prefix, kept by one etcd watch, and the
-//! recent events, for lists and watches.
+//! The watch cache: the objects under one etcd prefix and their recent events, fed by a single etcd
+//! watch. It serves lists and watches.
 //!
-//! A cache only moves forward. When etcd comes back with an older history (a
-//! restored snapshot), the watch waits for revisions that are far away, and the
-//! cache goes on serving the old world until the process restarts: so does the
-//! reference (etcd client watches resume by revision; `storage/cacher` 1.32).
+//! A cache only moves forward. If etcd is restored to an older revision, the watch waits for a
+//! future revision and the cache serves stale data until the process restarts. Kubernetes does the
+//! same (etcd client watches resume by revision; `storage/cacher`, 1.32).
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, OnceLock};
@@ -43,7 +42,7 @@ pub struct Event {
     pub revision: i64,
 }
 
-/// How many events a cache keeps for watchers that come late.
+/// Number of recent events kept for resuming watches.
 const HISTORY: usize = 1024;
 
 struct State {
@@ -56,7 +55,7 @@ struct State {
     progress: Option<mpsc::Sender<pb::WatchRequest>>,
 }
 
-/// The cache of one prefix. It starts working when it is first asked.
+/// The cache for one prefix. It starts on first use.
 pub struct Cache {
     prefix: String,
     etcd: Etcd,
@@ -71,11 +70,11 @@ pub struct Cache {
 pub struct Listed {
     /// Keys and objects in key order.
     pub items: Vec<Arc<Value>>,
-    /// The revision the list is true for.
+    /// The list's revision.
     pub revision: i64,
 }
 
-/// A watch: what happened already, then what happens.
+/// A watch's past and future events.
 pub struct Subscription {
     /// Events after the wanted revision, up to now.
     pub backlog: Vec<Arc<Event>>,
@@ -85,8 +84,8 @@ pub struct Subscription {
     pub revision: i64,
 }
 
-/// The object of a key, with its revision written into it; none if the value is
-/// not JSON (a key that someone put there by hand).
+/// The object of a key, with its revision written into it; `None` if the value is not JSON (a key
+/// that someone put there by hand).
 pub fn decode(kv: &KeyValue) -> Option<Value> {
     let mut value: Value = serde_json::from_slice(&kv.value).ok()?;
     if !value.is_object() {
@@ -133,7 +132,7 @@ impl Cache {
         }
     }
 
-    /// The revision the cache has come to; 0 before its first list.
+    /// The revision the cache has reached; 0 before its first list.
     pub fn revision(&self) -> i64 {
         self.state.lock().revision
     }
@@ -168,7 +167,7 @@ impl Cache {
         }
     }
 
-    /// Reads everything anew. Objects that vanished meanwhile are reported as deleted.
+    /// Relists all objects. Objects that vanished meanwhile are reported as deleted.
     async fn fill(&self) -> Result<(), EtcdError> {
         let mut objects = BTreeMap::new();
         let mut start = String::new();
@@ -242,7 +241,7 @@ impl Cache {
                     revision: kv.mod_revision,
                 }
             } else {
-                // What can't be decrypted is no object, like a key put there by hand.
+                // Skip values that can't be decrypted, like any other undecodable value.
                 let Ok(opened) = self.etcd.open(kv.clone()) else {
                     continue;
                 };
@@ -269,7 +268,7 @@ impl Cache {
                 state.oldest = gone.revision;
             }
             state.history.push_back(Arc::clone(&change));
-            // No receiver is no trouble.
+            // It's fine if nobody is watching.
             let _ = self.live.send(change);
         }
         if events.is_empty() {
@@ -279,8 +278,8 @@ impl Cache {
         self.reached.send_replace(reached);
     }
 
-    /// Waits until the cache has come to `revision` (at least to its first list).
-    /// False if that did not happen within `patience`.
+    /// Waits until the cache has reached `revision` (at least to its first list). False if that did
+    /// not happen within `patience`.
     pub async fn wait(self: &Arc<Self>, revision: i64, patience: Duration) -> bool {
         self.start();
         let deadline = Instant::now() + patience;
@@ -330,8 +329,7 @@ impl Cache {
         self.state.lock().objects.get(key).cloned()
     }
 
-    /// Subscribes to events after `since`. An error carries the oldest revision that
-    /// can still be had.
+    /// Subscribes to events after `since`. An error carries the oldest revision still available.
     pub fn subscribe(&self, since: i64) -> Result<Subscription, i64> {
         let state = self.state.lock();
         if since < state.oldest {

@@ -8,7 +8,7 @@
 //!   data, the tag at the end;
 //! - `secretbox`: 24 bytes of nonce, XSalsa20-Poly1305, the tag in front.
 //!
-//! The first provider of a rule writes; all of them read.
+//! A rule's first provider encrypts; any of them can decrypt.
 
 use std::path::Path;
 
@@ -27,10 +27,10 @@ use serde_json::Value;
 /// What every encrypted value begins with.
 const MARK: &[u8] = b"k8s:enc:";
 
-/// Why a stored value can't be read, or a new one not be sealed.
+/// Why a value can't be encrypted or decrypted.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EncryptionError {
-    /// In the reference's words.
+    /// Decryption failed. The message is Kubernetes'.
     #[error("unable to transform key {key:?}: {why}")]
     Transform { key: String, why: &'static str },
     #[error("cannot generate random bytes: {0}")]
@@ -44,10 +44,10 @@ enum Cipher {
     Secretbox,
 }
 
-/// One way to keep a value.
+/// An encryption provider.
 #[derive(Clone)]
 enum Provider {
-    /// As it is.
+    /// No encryption.
     Identity,
     Sealed {
         cipher: Cipher,
@@ -57,15 +57,15 @@ enum Provider {
     },
 }
 
-/// What is kept how.
+/// The providers for a set of resources.
 #[derive(Clone)]
 struct Rule {
-    /// Beginnings of etcd keys; empty means all.
+    /// etcd key prefixes; empty means all.
     prefixes: Vec<String>,
     providers: Vec<Provider>,
 }
 
-/// The whole configuration; the first rule that fits a key counts.
+/// The whole configuration. The first rule that matches a key applies.
 #[derive(Clone, Default)]
 pub struct Encryption {
     rules: Vec<Rule>,
@@ -75,7 +75,7 @@ impl Encryption {
     /// Reads an EncryptionConfiguration.
     ///
     /// # Errors
-    /// What is wrong with it, with the field's path, as the reference says it.
+    /// The configuration is invalid. The message has the field's path, as in Kubernetes.
     pub fn load(path: &Path) -> Result<Self, String> {
         let wrong = |why: String| {
             format!(
@@ -119,10 +119,10 @@ impl Encryption {
         })
     }
 
-    /// What is stored for `value` at `key`.
+    /// Encrypts `value` for storage at `key`.
     ///
     /// # Errors
-    /// The system gives no randomness.
+    /// The system's random number generator failed.
     pub fn seal(&self, key: &str, value: Vec<u8>) -> Result<Vec<u8>, EncryptionError> {
         match self.rule(key).and_then(|rule| rule.providers.first()) {
             None | Some(Provider::Identity) => Ok(value),
@@ -145,7 +145,7 @@ impl Encryption {
         }
     }
 
-    /// The value of what is stored at `key`.
+    /// Decrypts the value stored at `key`.
     ///
     /// # Errors
     /// No provider of the configuration can read it.
@@ -190,7 +190,7 @@ impl Encryption {
         }))
     }
 
-    /// Whether what is stored at `key` was written in another way than it would be now.
+    /// Whether the value wasn't written with the current write provider and key.
     pub fn is_stale(&self, key: &str, stored: &[u8]) -> bool {
         match self.rule(key).and_then(|rule| rule.providers.first()) {
             None | Some(Provider::Identity) => stored.starts_with(MARK),
@@ -325,9 +325,8 @@ fn read_rule(rule: &Value, path: &str) -> Result<Rule, String> {
     })
 }
 
-/// The beginnings of the etcd keys of a resource, `secrets`, `deployments.apps`, `*.apps`
-/// or, for the core group, `*.`; `None` for `*.*`. As in the reference a resource need not be
-/// there: then it is where nothing is.
+/// The etcd key prefixes for `secrets`, `deployments.apps`, `*.apps` or `*.` (the core group);
+/// `None` for `*.*`. As in Kubernetes, an unknown resource is allowed and matches nothing.
 fn prefixes_of(name: &str) -> Option<Vec<String>> {
     if name == "*.*" {
         return None;
@@ -454,7 +453,7 @@ mod tests {
                 assert!(!own.is_stale(KEY, &sealed));
                 assert_eq!(own.open(KEY, sealed.into()).unwrap(), value);
             }
-            // Another key of that name, and an end that is missing.
+            // A different key with the same name, and truncated data.
             let other = config(&json!([keys(kind, "key1", 8, length)]));
             let sealed = own.seal(KEY, b"{\"a\":1}".to_vec()).unwrap();
             assert_ne!(
@@ -573,7 +572,7 @@ mod tests {
             assert!(error.contains(says), "{error}");
         }
         assert_eq!(parse(json!(["*.*"]), json!({"identity": {}})), "");
-        // What is not there is where nothing is, and is not taken for everything.
+        // An unknown resource matches nothing, rather than everything.
         let absent = json!(["pandas.awesome.bears.example"]);
         assert_eq!(parse(absent, json!({"identity": {}})), "");
         let alone = prefixes_of("pandas.awesome.bears.example");

@@ -1,4 +1,4 @@
-//! Leader election by a Lease in `kube-system`.
+//! Leader election with a Lease in `kube-system`.
 //!
 //! Only one process of a component runs on a host, so a lease that an earlier
 //! process of this host left behind is taken over at once.

@@ -1,6 +1,5 @@
-//! The health port of the controller manager and the scheduler, which the kubelet
-//! probes: HTTPS with a certificate made at the start, as the real ones do when they are
-//! given none.
+//! The health port of the controller manager and the scheduler, which the kubelet probes: HTTPS
+//! with a certificate generated at startup, as the real ones do when they are given none.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -16,7 +15,7 @@ use kube_api::flags::Flags;
 /// the background; the port 0 means that nothing is served.
 ///
 /// # Errors
-/// A flag makes no sense, or the port is taken.
+/// A flag is invalid, or the port is taken.
 pub async fn serve(flags: &Flags, default_port: i64) -> Result<(), String> {
     let port = flags.number("secure-port", default_port);
     if port == 0 {
@@ -38,7 +37,7 @@ pub async fn serve(flags: &Flags, default_port: i64) -> Result<(), String> {
 async fn answer(request: Request<Incoming>) -> Response<Body> {
     let (status, text) = match request.uri().path() {
         "/healthz" | "/livez" | "/readyz" => (StatusCode::OK, "ok"),
-        // Everything else wants a user who may see it, and none is asked for here.
+        // Other paths require authentication, which this port doesn't implement.
         _ => (StatusCode::FORBIDDEN, "Forbidden\n"),
     };
     let mut response = Response::new(text.into());

@@ -20,8 +20,8 @@ pub use host::{hostname, now, now_micro, random, uuid};
 /// The main task of a component. An error is logged and ends the process.
 pub type Work = Pin<Box<dyn Future<Output = Result<(), String>>>>;
 
-/// Runs a component: reads its flags, makes a runtime, does its work. Exit status 1
-/// tells of a failure, 0 of a termination by signal.
+/// Parses a component's flags, starts a runtime and runs it. Exits with 1 on failure, and 0 when
+/// terminated by a signal.
 pub fn run(
     name: &'static str,
     args: Vec<OsString>,
@@ -87,7 +87,7 @@ fn parse(name: &str, args: &[OsString], table: flags::Table) -> Result<flags::Fl
     Err(ExitCode::SUCCESS)
 }
 
-/// Returns when the process is asked to end.
+/// Completes on a termination signal.
 pub async fn terminated() {
     use tokio::signal::unix::{SignalKind, signal};
     let (Ok(mut term), Ok(mut int)) = (

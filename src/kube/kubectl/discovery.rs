@@ -1,6 +1,6 @@
-//! Getting to know a server before its types are looked up, as Google's kubectl does. What
-//! the server said is good for six hours: `~/.kube/cache/discovery/HOST_PORT`. That is why
-//! a server that is down costs one line of errors on one day and six on another.
+//! API discovery, which runs before types are resolved, as in Google's kubectl. Results are cached
+//! for six hours in `~/.kube/cache/discovery/HOST_PORT`. This is why an unreachable server produces
+//! one error line with a fresh cache and six without.
 //!
 //! Reference: `client-go/discovery/cached` of Kubernetes 1.32.
 
@@ -16,10 +16,10 @@ use std::time::Duration;
 
 const GOOD_FOR: Duration = Duration::from_secs(6 * 3600);
 
-/// As [`ask`], unless the server told lately.
+/// Like [`ask`], unless the cache is fresh.
 ///
 /// # Errors
-/// The last one's.
+/// The last attempt's error.
 pub async fn ensure(cx: &Cx, tries: usize) -> Outcome {
     let file = cache(cx)?;
     let fresh = std::fs::metadata(&file)
@@ -31,11 +31,11 @@ pub async fn ensure(cx: &Cx, tries: usize) -> Outcome {
     }
 }
 
-/// Asks the server for its groups. Each of the `tries` that fails is logged, as many as
-/// Google's needs for the same command.
+/// Fetches the server's groups, logging each failed attempt. `tries` is the number of attempts that
+/// Google's kubectl makes for the same command.
 ///
 /// # Errors
-/// The last one's.
+/// The last attempt's error.
 pub async fn ask(cx: &Cx, tries: usize) -> Outcome {
     let file = cache(cx)?;
     let mut last = Ok(());
@@ -47,7 +47,7 @@ pub async fn ask(cx: &Cx, tries: usize) -> Outcome {
                 let _ = write_whole(&file, groups.as_bytes());
                 return Ok(());
             }
-            // Whoever may not look may still do what the command is about.
+            // A user who can't run discovery may still be allowed to run the command.
             Err(e) if matches!(e.reason(), "Forbidden" | "NotFound") => return Ok(()),
             Err(e) => {
                 let why = format!("couldn't get current server API group list: {e}");
@@ -60,7 +60,7 @@ pub async fn ask(cx: &Cx, tries: usize) -> Outcome {
     last
 }
 
-/// The file that Google's has, too.
+/// The cache file, at the same path as in Google's kubectl.
 fn cache(cx: &Cx) -> Outcome<PathBuf> {
     let root = match cx.text("cache-dir") {
         "" => match std::env::var_os("KUBECACHEDIR") {
@@ -84,14 +84,14 @@ fn groups(all: &Registry) -> Value {
     json!({"apiVersion": "v1", "groups": groups, "kind": "APIGroupList"})
 }
 
-/// Fetches what manifests are checked with, before any is sent.
+/// Fetches the OpenAPI schemas before any manifest is sent.
 ///
 /// # Errors
-/// The server does not answer: in the words of a manifest that can't be checked.
+/// The server doesn't respond. This is reported as a validation error.
 pub async fn schemas(cx: &Cx, source: &str) -> Outcome {
     let path = "/openapi/v3?timeout=32s";
     let refused = |e: Error| {
-        // Google's falls back to the older version before it gives up.
+        // Google's kubectl falls back to the older version before it gives up.
         let why = e.to_string().replace("/openapi/v3", "/openapi/v2");
         Error::Message(format!(
             "error validating {}: error validating data: failed to download openapi: {why}; if you choose to ignore these errors, turn validation off with --validate=false",

@@ -1,4 +1,4 @@
-//! What can go wrong, and how kubectl says it.
+//! Errors, and how kubectl prints them.
 //!
 //! Reference: `kubectl/pkg/cmd/util/helpers.go` (`checkErr`) of Kubernetes 1.32.
 
@@ -19,7 +19,7 @@ pub enum Error {
     /// The server could not be reached, or not be trusted.
     #[error("{0}")]
     Connect(String),
-    /// One of the two, with what was asked: `Get "https://…"`.
+    /// A connection error, prefixed with the request: `Get "https://…"`.
     #[error("{0}: {1}")]
     Unreached(String, Box<Error>),
     /// Anything else: printed after `error: `.
@@ -28,10 +28,10 @@ pub enum Error {
     /// Printed as it is, without `error: `.
     #[error("{0}")]
     Verbatim(String),
-    /// Several failures, one a line.
+    /// Several failures, one per line.
     #[error("[{}]", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "))]
     Many(Vec<Error>),
-    /// Nothing more to say: exit with this status.
+    /// Exit silently with this status.
     #[error("exit")]
     Exit(u8),
     /// A command in a container ended with this status.
@@ -93,7 +93,7 @@ impl From<kube_client::Error> for Error {
 }
 
 impl Error {
-    /// One of several failures collapses to itself; none is success.
+    /// Combines errors: none is success, and a single one is returned as is.
     pub fn collect(mut errors: Vec<Error>) -> Outcome {
         match errors.len() {
             0 => Ok(()),
@@ -115,17 +115,17 @@ impl Error {
         self.reason() == "NotFound"
     }
 
-    /// Whether the server says that somebody else was faster.
+    /// Whether the server reported a conflict.
     pub fn is_conflict(&self) -> bool {
         self.reason() == "Conflict"
     }
 
-    /// Whether the server says that the object is there already.
+    /// Whether the server says that the object already exists.
     pub fn is_already_exists(&self) -> bool {
         self.reason() == "AlreadyExists"
     }
 
-    /// Its text behind another, as errors are wrapped in Go.
+    /// Prefixes the message, like error wrapping in Go.
     #[must_use]
     pub fn behind(self, words: &str) -> Self {
         Self::Message(format!("{words} {self}"))
@@ -176,7 +176,7 @@ impl Error {
         }
     }
 
-    /// The standard form of a failure of the server or of the way to it.
+    /// kubectl's standard message for an API or connection error.
     fn standard(&self) -> Option<String> {
         match self {
             Self::Status(status) => {

@@ -1,7 +1,7 @@
-//! The built-in `kubectl`, one file a verb.
+//! The built-in `kubectl`, with one file per verb.
 //!
-//! Reference: kubectl 1.32.3. Output, error texts and exit statuses are its;
-//! what is not done here is refused by name.
+//! Output, error messages and exit statuses match kubectl 1.32.3's. Unsupported features fail with
+//! an explicit error.
 
 #![forbid(unsafe_code)]
 
@@ -27,7 +27,7 @@ use error::{Error, Outcome};
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-/// The applet `kubectl`; `args[0]` is its name.
+/// Runs `kubectl`; `args[0]` is the program name.
 #[must_use]
 pub fn run(args: Vec<OsString>) -> ExitCode {
     let words: Vec<String> = args
@@ -41,7 +41,7 @@ pub fn run(args: Vec<OsString>) -> ExitCode {
     let outcome = match runtime {
         Ok(runtime) => {
             let outcome = runtime.block_on(execute(words));
-            // A thread may still wait for standard input; nothing waits for it.
+            // Don't wait for a thread that is still reading standard input.
             runtime.shutdown_background();
             outcome
         }

@@ -1,4 +1,4 @@
-//! From what people type to the server's resources.
+//! Resolves the type names that users enter to API resources.
 //!
 //! Kinds that are built in resolve from the table that the API server itself
 //! uses; anything else (custom resources) is looked up by discovery.
@@ -61,7 +61,7 @@ async fn one_by_one(cx: &Cx, path: &str, answer: &Value, found: &mut Registry) -
     Ok(())
 }
 
-/// The resource that a person's word means.
+/// Resolves a type name entered by the user.
 ///
 /// # Errors
 /// The server has no such resource type.

@@ -1,5 +1,4 @@
-//! Which objects a command is about: files, `TYPE NAME…`, `TYPE/NAME…`,
-//! selectors.
+//! Selects the objects that a command operates on: files, `TYPE NAME…`, `TYPE/NAME…`, selectors.
 //!
 //! Reference: `cli-runtime/pkg/resource/builder.go` of Kubernetes 1.32.
 
@@ -13,17 +12,17 @@ use kube_api::object::text;
 use kube_api::request::Target;
 use serde_json::Value;
 
-/// What is said where nothing names an object.
+/// The error when no objects are specified.
 pub const NOTHING_NAMED: &str = "You must provide one or more resources by argument or filename.\nExample resource specifications include:\n   '-f rsrc.yaml'\n   '--filename=rsrc.json'\n   '<resource> <name>'\n   '<resource>'";
 
-/// One object that a command is about.
+/// An object that a command operates on.
 #[derive(Debug, Clone)]
 pub struct Item {
     /// Its resource.
     pub res: Res,
     /// Its namespace; empty for cluster-scoped objects.
     pub namespace: String,
-    /// Its name; empty when the server is to make one.
+    /// Its name; empty when the server will generate it.
     pub name: String,
     /// Its content, when it comes from a file or was fetched.
     pub object: Value,
@@ -77,7 +76,7 @@ pub async fn from_files(cx: &Cx) -> Outcome<Vec<Item>> {
             let unrecognized = format!("unable to recognize {}:", quote(&manifest.name));
             if let Err(e) = discovery::ensure(cx, 1).await {
                 let e = e.behind(&unrecognized);
-                // One of several, though there is but one: it stands alone.
+                // An aggregate of one error is printed on its own.
                 return Err(match cx.command {
                     "get" => Error::Many(vec![e]),
                     _ => e,
@@ -140,7 +139,7 @@ async fn expand(cx: &Cx, document: Value, source: &str, items: &mut Vec<Item>) -
     Ok(())
 }
 
-/// Settles the namespace of an object that comes from a file or a generator.
+/// Determines the namespace of an object that comes from a file or a generator.
 ///
 /// # Errors
 /// The object's namespace contradicts `--namespace`.
@@ -148,7 +147,7 @@ pub fn settle(cx: &Cx, res: &Res, mut object: Value, source: &str) -> Outcome<It
     let mut namespace = String::new();
     let local = cx.flags.has("local") && cx.bool("local");
     if local {
-        // Nothing is sent, so nothing needs a place.
+        // Nothing is sent, so no namespace is needed.
         namespace = text(&object, "metadata.namespace").to_owned();
     } else if res.namespaced {
         let own = text(&object, "metadata.namespace").to_owned();
@@ -185,7 +184,7 @@ pub fn settle(cx: &Cx, res: &Res, mut object: Value, source: &str) -> Outcome<It
 pub enum Selection {
     /// Objects by name.
     Named(Vec<Item>),
-    /// All objects of these kinds (that the selectors let through).
+    /// All objects of these kinds that match the selectors.
     Kinds(Vec<Res>),
 }
 
@@ -264,10 +263,10 @@ pub async fn from_args(cx: &Cx, args: &[String]) -> Outcome<Selection> {
     Ok(Selection::Named(items))
 }
 
-/// Fetches all objects of a kind that the command's selectors let through.
+/// Lists the objects of a kind that match the command's selectors.
 ///
 /// # Errors
-/// The server's.
+/// A request fails.
 pub async fn list(cx: &Cx, res: &Res, all_namespaces: bool) -> Outcome<Vec<Item>> {
     let selector = |flag: &str| match cx.flags.has(flag) {
         true => cx.text(flag),
@@ -277,10 +276,10 @@ pub async fn list(cx: &Cx, res: &Res, all_namespaces: bool) -> Outcome<Vec<Item>
     list_by(cx, res, all_namespaces, fields, labels).await
 }
 
-/// Fetches all objects of a kind that these selectors let through; empty ones let all.
+/// Lists the objects of a kind that match the given selectors. Empty selectors match everything.
 ///
 /// # Errors
-/// The server's.
+/// A request fails.
 pub async fn list_by(
     cx: &Cx,
     res: &Res,
@@ -296,11 +295,11 @@ pub async fn list_by(
     list_in(cx, res, &namespace, fields, labels).await
 }
 
-/// Fetches the objects of a kind in a namespace (everywhere if empty) that these selectors
-/// let through; empty ones let all.
+/// Lists the matching objects in a namespace, or in all if it is empty. Empty selectors match
+/// everything.
 ///
 /// # Errors
-/// The server's.
+/// A request fails.
 pub async fn list_in(
     cx: &Cx,
     res: &Res,
@@ -329,7 +328,7 @@ pub async fn list_in(
     }
 }
 
-/// A list that the server does not make, in kubectl's words.
+/// Wraps a list error as kubectl does.
 pub fn not_listed(e: Error, res: &Res, fields: &str, labels: &str) -> Error {
     match e {
         Error::Status(mut status)
@@ -372,7 +371,7 @@ pub fn fetched(res: &Res, mut object: Value) -> Item {
 /// Options of [`resolve`].
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Wanted {
-    /// Selectors and `--all` may stand in the place of names.
+    /// Allow selectors and `--all` instead of names.
     pub by_selector: bool,
     /// Fetch each named object's present state.
     pub fetch: bool,
@@ -382,7 +381,7 @@ pub struct Wanted {
 /// selector or by `--all`. Failures to fetch are returned beside what was found.
 ///
 /// # Errors
-/// The command line selects nothing definite.
+/// The command line doesn't specify any objects.
 pub async fn resolve(cx: &Cx, args: &[String], wanted: Wanted) -> Outcome<(Vec<Item>, Vec<Error>)> {
     let from_file = cx.flags.has("filename") && cx.flags.given("filename")
         || cx.flags.has("kustomize") && cx.flags.given("kustomize");

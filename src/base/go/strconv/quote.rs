@@ -88,8 +88,8 @@ pub enum UnquoteError {
     Syntax,
 }
 
-/// Reads a string that Go's `%q` wrote (double quotes, or back quotes without
-/// escapes) from the front of `text`; gives the bytes and what follows.
+/// Reads a string that Go's `%q` wrote (double quotes, or back quotes without escapes) from the
+/// front of `text`; returns the bytes and what follows.
 pub fn unquote(text: &[u8]) -> Result<(Vec<u8>, &[u8]), UnquoteError> {
     match text.first() {
         Some(b'`') => {
@@ -129,7 +129,7 @@ fn read_until(text: &[u8], delimiter: u8) -> Result<(Vec<u8>, &[u8]), UnquoteErr
     }
 }
 
-/// Reads the escape whose letter is at `at`; gives the position after it.
+/// Reads the escape whose letter is at `at`; returns the position after it.
 fn read_escape(
     text: &[u8],
     at: usize,

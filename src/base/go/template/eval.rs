@@ -1,4 +1,4 @@
-//! The evaluation (`text/template/exec.go`).
+//! Template evaluation (`text/template/exec.go`).
 
 use super::TemplateError;
 use super::functions::{call, truth};
@@ -168,7 +168,7 @@ impl State<'_> {
         Ok(value)
     }
 
-    /// `last`: what the command before in the pipeline gave.
+    /// `last` is the result of the previous command in the pipeline.
     fn command(
         &mut self,
         words: &[Operand],
@@ -186,7 +186,7 @@ impl State<'_> {
         let mut args = Vec::new();
         for word in rest {
             let value = self.operand(word, dot)?;
-            // These look no further than they have to.
+            // These short-circuit.
             let decided = matches!(name.as_str(), "and" | "or") && truth(&value) == (name == "or");
             args.push(value);
             if decided {

@@ -1,4 +1,4 @@
-//! The functions (`text/template/funcs.go`), and kubectl's own.
+//! The built-in template functions (`text/template/funcs.go`), and kubectl's own.
 
 use super::eval::Found;
 use crate::{fmt::verb_v, quote};
@@ -44,7 +44,7 @@ fn shown(value: &Found) -> String {
     value.as_ref().map_or_else(|| "<nil>".to_owned(), verb_v)
 }
 
-/// Calls a function; the error is what it says of itself.
+/// Calls a template function by name.
 pub(super) fn call(name: &str, args: Vec<Found>) -> Result<Found, String> {
     let least = match name {
         "print" | "println" | "urlquery" | "html" => 0,
@@ -203,7 +203,7 @@ fn slice(args: &[Found]) -> Result<Found, String> {
     })
 }
 
-/// Blanks stand between two values of which none is a text.
+/// Like `fmt.Sprint`: adds a space between operands when neither is a string.
 fn print(args: &[Found]) -> String {
     let is_text = |value: &Found| matches!(value, Some(Value::String(_)));
     let mut out = String::new();

@@ -1,5 +1,5 @@
-//! Go's templates (`text/template`), as far as `kubectl -o go-template` has use for them:
-//! all but templates that define and call each other.
+//! Go's `text/template`, for `kubectl -o go-template`. Everything is supported except defining and
+//! calling named templates.
 //!
 //! Reference: Go 1.23, `text/template`; `cli-runtime/pkg/printers/template.go` of
 //! Kubernetes 1.32 for `exists` and `base64decode`.
@@ -13,7 +13,7 @@ mod tests;
 use serde_json::Value;
 use thiserror::Error;
 
-/// A template that does not parse or cannot be evaluated, in Go's words.
+/// A template that does not parse or cannot be evaluated, with Go's wording.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("template: output:{0}")]
 pub struct TemplateError(String);
@@ -28,14 +28,14 @@ impl Template {
     /// Parses a template such as `{{range .items}}{{.metadata.name}}{{end}}`.
     ///
     /// # Errors
-    /// The text is no template.
+    /// The template has a syntax error.
     pub fn parse(text: &str) -> Result<Self, TemplateError> {
         let nodes = parse::parse(text)?;
         Ok(Self { nodes })
     }
 
-    /// Adds to `out` what the template makes of the value, as far as it comes. Fields that
-    /// are missing are `<no value>`, or an error unless `lenient`.
+    /// Renders the template into `out`, which keeps any partial output on error. Missing fields
+    /// print `<no value>` if `lenient`, and are errors otherwise.
     ///
     /// # Errors
     /// A part cannot be evaluated.

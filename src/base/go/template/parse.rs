@@ -1,4 +1,4 @@
-//! The grammar (`text/template/parse`).
+//! The template parser (`text/template/parse`).
 
 use super::TemplateError;
 use super::functions;
@@ -150,7 +150,7 @@ impl<'t> Parser<'t> {
         }
     }
 
-    /// Text and actions up to an `end` or `else` that belongs to somebody else.
+    /// Text and actions up to an `end` or `else` that belongs to the enclosing block.
     fn nodes(&mut self) -> Parsed<(Vec<Node>, Stop)> {
         let known = self.variables.len();
         let mut nodes = Vec::new();

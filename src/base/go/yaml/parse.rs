@@ -1,4 +1,4 @@
-//! From YAML text to JSON values.
+//! Parses YAML into JSON values.
 
 use super::resolve::{Resolved, resolve, resolve_key, to_value};
 use base64::Engine as _;
@@ -10,8 +10,8 @@ use thiserror::Error;
 
 /// Text that is not YAML, or YAML that has no JSON form.
 ///
-/// `Display` gives kubectl's words: the line counts within the document, as
-/// go-yaml does, and is left out where go-yaml leaves it out.
+/// `Display` gives kubectl's message: the line counts within the document, as go-yaml does, and is
+/// left out where go-yaml leaves it out.
 #[derive(Debug, Clone, PartialEq, Error)]
 #[error("yaml: {}{message}", go_line.map(|l| format!("line {l}: ")).unwrap_or_default())]
 pub struct YamlError {
@@ -24,14 +24,14 @@ pub struct YamlError {
     go_line: Option<usize>,
     /// What is wrong.
     pub message: String,
-    /// Whether it is only that a quoted text goes on too far left.
+    /// Whether the only problem is an under-indented continuation of a quoted string.
     unindented: bool,
 }
 
 /// One document of a text and the line on which it starts.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Document {
-    /// Line of the text, from 1, on which the document's first line stands.
+    /// The 1-based line on which the document starts.
     pub line: usize,
     /// `null` for a document that holds nothing but comments.
     pub value: Value,
@@ -42,7 +42,7 @@ pub struct Document {
 /// out.
 ///
 /// # Errors
-/// The first place that is not YAML; documents before it are lost.
+/// The first syntax error. Earlier documents are discarded.
 pub fn parse_documents(text: &str) -> Result<Vec<Value>, YamlError> {
     Ok(parse_documents_with_lines(text)?
         .into_iter()
@@ -82,8 +82,8 @@ pub fn parse_one(text: &str) -> Result<Value, YamlError> {
     parse_chunk(text, 0)
 }
 
-/// Concatenated JSON values; `None` when it is not JSON after all (a flow
-/// mapping of YAML), so that YAML's parser has its say.
+/// Concatenated JSON values; `None` when it is not JSON after all (a flow mapping of YAML), so that
+/// YAML's parser handles it.
 fn parse_json_stream(text: &str) -> Option<Vec<Document>> {
     let mut documents = Vec::new();
     let mut stream = serde_json::Deserializer::from_str(text).into_iter::<Value>();
@@ -100,8 +100,7 @@ fn parse_json_stream(text: &str) -> Option<Vec<Document>> {
     }
 }
 
-/// Splits at lines that hold `---` and at most blanks, with the number of lines
-/// before each chunk.
+/// Splits at lines that hold `---` and at most spaces, with the number of lines before each chunk.
 fn split(text: &str) -> Vec<(usize, &str)> {
     let mut chunks = Vec::new();
     let (mut start, mut start_line, mut at) = (0, 0, 0);
@@ -120,8 +119,8 @@ fn split(text: &str) -> Vec<(usize, &str)> {
     chunks
 }
 
-/// Quoted text may go on at the margin, as go-yaml has it; our parser wants it indented.
-/// The blanks at the start of its lines mean nothing, so that more of them do no harm.
+/// go-yaml lets a quoted string continue at the margin, but our parser requires indentation.
+/// Leading spaces are insignificant there, so it is safe to add some.
 fn parse_chunk(text: &str, lines_before: usize) -> Result<Value, YamlError> {
     let blanks = |line: &str| line.len() - line.trim_start_matches(' ').len();
     let mut text = Cow::Borrowed(text);
@@ -175,8 +174,7 @@ fn read_chunk(text: &str, lines_before: usize) -> Result<Value, YamlError> {
     }
 }
 
-/// No honest manifest multiplies its aliases this often; a "billion laughs"
-/// does.
+/// Limit on alias expansion, against "billion laughs" attacks.
 const MOST_EXPANDED: usize = 1_000_000;
 
 struct Reader<'t> {
@@ -306,7 +304,7 @@ impl<'t> Reader<'t> {
             let value = self.node(event, value_span)?;
             match key {
                 None => merged.push(value),
-                // A later entry wins, as in Google's (which is not strict here).
+                // The last duplicate wins, as in kubectl's non-strict parsing.
                 Some(key) => {
                     map.insert(key, value);
                 }
@@ -390,8 +388,8 @@ fn size(value: &Value) -> usize {
     }
 }
 
-/// go-yaml's words for an error, and whether its scanner says it (rather than
-/// its grammar, which counts lines from zero).
+/// go-yaml's message for an error, and whether it comes from the scanner (rather than the parser,
+/// which counts lines from zero).
 fn go_words(e: &ScanError) -> (String, bool) {
     let words = match e.kind() {
         ErrorKind::MappingValueNotAllowed

@@ -1,5 +1,4 @@
-//! Endpoints out of DNS: the SRV records that `--discovery-srv` names, asked for as
-//! Go's own resolver asks.
+//! Endpoint discovery through DNS SRV records (`--discovery-srv`), queried as Go's resolver does.
 
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
@@ -20,14 +19,14 @@ const SERVICE: &str = "etcd-client";
 
 const RESOLV_CONF: &str = "/etc/resolv.conf";
 
-/// Time for an answer, and how often a name server is asked (`resolv.conf(5)`).
+/// The timeout and number of attempts per name server (`resolv.conf(5)`).
 const WAIT: Duration = Duration::from_secs(5);
 const ATTEMPTS: u32 = 2;
 
-/// Bytes that an answer by UDP may have; longer ones are asked for by TCP.
+/// Maximum UDP response size. Longer responses are fetched over TCP.
 const UDP_BYTES: usize = 1232;
 
-/// The endpoints that the flags find; none without `--discovery-srv`.
+/// The discovered endpoints; empty without `--discovery-srv`.
 pub fn endpoints(flags: &FlagSet) -> Result<Vec<String>, Exit> {
     find_endpoints(
         flags.text("discovery-srv"),
@@ -36,14 +35,13 @@ pub fn endpoints(flags: &FlagSet) -> Result<Vec<String>, Exit> {
     )
 }
 
-/// The endpoints that the records of a domain name; none without a domain.
+/// The endpoints in a domain's SRV records; empty if `domain` is.
 pub fn find_endpoints(domain: &str, suffix: &str, insecure: bool) -> Result<Vec<String>, Exit> {
     if domain.is_empty() {
         return Ok(Vec::new());
     }
     let resolver = Resolver::from_file();
-    // On a thread of its own: commands ask for endpoints before and after their own
-    // runtime has begun, and none runs within another.
+    // Use a separate thread: the caller may already be inside a runtime, and runtimes can't nest.
     let look_up = || block_on(async { find(&resolver, domain, suffix).await.map_err(Exit::error) });
     let found = std::thread::scope(|threads| threads.spawn(look_up).join())
         .map_err(|_| Exit::error("the endpoint lookup failed"))??;
@@ -96,7 +94,7 @@ fn service(scheme: &str, suffix: &str) -> String {
     name
 }
 
-/// Leaves out endpoints without TLS, saying so, unless they are accepted.
+/// Drops non-TLS endpoints with a warning, unless `insecure` is set.
 fn secure_only(found: Vec<String>, insecure: bool) -> Vec<String> {
     found
         .into_iter()
@@ -120,7 +118,7 @@ struct Resolver {
 }
 
 impl Resolver {
-    /// Those of `/etc/resolv.conf`; without any, one on this machine, as Go has it.
+    /// The servers in `/etc/resolv.conf`, falling back to localhost as Go does.
     fn from_file() -> Self {
         let text = std::fs::read_to_string(RESOLV_CONF).unwrap_or_default();
         let mut servers: Vec<SocketAddr> = text
@@ -179,10 +177,10 @@ async fn ask(server: SocketAddr, name: &str) -> Result<Vec<Record>, String> {
     }
 }
 
-/// What an answer came to.
+/// The result of a query.
 enum Answer {
     Records(Vec<Record>),
-    /// It did not fit and has to be asked for by TCP.
+    /// The response was truncated; retry over TCP.
     TooLong,
 }
 
@@ -238,7 +236,7 @@ async fn by_udp(server: SocketAddr, id: u16, query: &[u8]) -> Result<Vec<u8>, St
             .recv(&mut bytes)
             .await
             .map_err(|error| failed("read", &error))?;
-        // An answer to another question is somebody's mistake or attack.
+        // Ignore responses with the wrong ID, which may be spoofed.
         if bytes[..length].starts_with(&id.to_be_bytes()) {
             bytes.truncate(length);
             return Ok(bytes);

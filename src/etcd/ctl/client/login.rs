@@ -1,5 +1,5 @@
-//! Logging in: a name and a password are traded for a token, which every call
-//! carries until the server takes it no more.
+//! Authentication: exchanges a user name and password for a token, which is sent with every call
+//! until the server rejects it.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -52,7 +52,7 @@ impl Login {
     /// Puts the token, if there is one, into a request's metadata.
     pub fn authorize<T>(&self, request: &mut Request<T>) {
         let token = self.token.lock().unwrap_or_else(PoisonError::into_inner);
-        // A token that can't be in a header can't be the server's.
+        // A real token is always a valid header value.
         if !token.is_empty()
             && let Ok(value) = AsciiMetadataValue::try_from(token.as_str())
         {
@@ -67,7 +67,7 @@ pub fn from_flags(flags: &FlagSet) -> Result<Option<Arc<Login>>, Exit> {
     read(flags.text("user"), flags.text("password"), "Password: ")
 }
 
-/// The same for a user named elsewhere.
+/// Like [`from_flags`], for explicitly given values.
 pub fn read(user: &str, password: &str, prompt: &str) -> Result<Option<Arc<Login>>, Exit> {
     if user.is_empty() {
         return Ok(None);
@@ -108,7 +108,7 @@ pub fn log_in<'a>(
     })
 }
 
-/// Gets a new token in the place of one that the server does not take.
+/// Replaces a token that the server rejected.
 pub async fn log_in_again(balancer: &Balancer, options: &CallOptions) -> Result<(), RpcError> {
     if let Some(login) = balancer.login() {
         login.set(String::new());
@@ -116,8 +116,8 @@ pub async fn log_in_again(balancer: &Balancer, options: &CallOptions) -> Result<
     log_in(balancer, options).await
 }
 
-/// Whether another token may help. A client without a user repeats the call as it
-/// is when users or roles have changed meanwhile.
+/// Whether retrying with a new token may help. A client without a user retries unchanged if the
+/// auth revision has changed.
 pub fn may_help(error: &RpcError, has_user: bool) -> bool {
     match error.message.as_str() {
         "etcdserver: user name is empty" => has_user,

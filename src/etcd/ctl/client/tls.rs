@@ -10,18 +10,18 @@ use crate::flags::FlagSet;
 pub struct Credentials {
     /// Ready for connections.
     pub config: ClientConfig,
-    /// The name that certificates must carry in the place of the endpoint's host.
+    /// The name to verify instead of the endpoint's host.
     pub server_name: Option<String>,
 }
 
-/// What flags say about TLS.
+/// The TLS flags.
 #[derive(Debug, Clone, Default)]
 pub struct Wanted {
     /// File of the client's certificate; empty for none.
     pub cert: String,
     /// File of its key; empty for none.
     pub key: String,
-    /// File of the authorities; empty for the system's.
+    /// The CA file; empty for the system's CAs.
     pub ca: String,
     /// See [`Credentials::server_name`].
     pub server_name: Option<String>,
@@ -40,7 +40,7 @@ impl Wanted {
             cert: text("cert"),
             key: text("key"),
             ca: text("cacert"),
-            // Endpoints out of DNS are trusted when their certificates name the domain.
+            // Discovered endpoints are verified against the discovery domain.
             server_name: (!domain.is_empty() && !flags.boolean("insecure-discovery"))
                 .then_some(domain),
             insecure_transport: flags.boolean("insecure-transport"),

@@ -20,7 +20,7 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
     })
 }
 
-/// The request that arguments and flags describe; `txn` uses it, too.
+/// Builds the request from the arguments and flags. Also used by `txn`.
 pub fn request(parsed: &FlagSet) -> Result<pb::DeleteRangeRequest, Exit> {
     let args = &parsed.args;
     if args.is_empty() || args.len() > 2 {

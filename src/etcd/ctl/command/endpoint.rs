@@ -56,7 +56,7 @@ async fn check(config: Config, deadline: tokio::time::Instant) -> EndpointHealth
     };
     let options = client.options(Retry::Repeatable, Some(deadline));
     let started = Instant::now();
-    // Any key will do: an answer proves that a quorum took part.
+    // Any key will do: a response proves that a quorum took part.
     let request = pb::RangeRequest {
         key: "health".into(),
         ..Default::default()
@@ -71,7 +71,7 @@ async fn check(config: Config, deadline: tokio::time::Instant) -> EndpointHealth
         error: String::new(),
     };
     match answer {
-        // A refused permission went through consensus all the same.
+        // "Permission denied" still shows that consensus works.
         Err(error) if error.message != "etcdserver: permission denied" => {
             line.error = error.to_string()
         }
@@ -181,7 +181,7 @@ pub async fn endpoints(invocation: &Invocation, config: &Config) -> Result<Vec<S
     let client = Client::new(Config {
         logger: client::LOGGER,
         endpoints: client::endpoints(invocation)?,
-        // Nobody needs to log in for the member list.
+        // Listing members needs no authentication.
         login: None,
         ..config.clone()
     })

@@ -36,7 +36,7 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
     })
 }
 
-/// The request that arguments and flags describe; `txn` uses it, too.
+/// Builds the request from the arguments and flags. Also used by `txn`.
 pub fn request(parsed: &FlagSet) -> Result<pb::RangeRequest, Exit> {
     let args = &parsed.args;
     let Some(key) = args.first() else {
@@ -110,8 +110,8 @@ fn sorting(parsed: &FlagSet) -> Result<(SortOrder, SortTarget), Exit> {
             ));
         }
     };
-    // Keys come in ascending order anyway; saying so makes the server sort in
-    // vain, so the reference's client leaves it out (client/v3/op.go, WithSort).
+    // Keys are ascending anyway, so clientv3 omits the option to save the server a sort
+    // (client/v3/op.go, WithSort).
     if target == SortTarget::Key && order == SortOrder::Ascend {
         return Ok((SortOrder::None, target));
     }

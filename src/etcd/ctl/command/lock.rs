@@ -22,7 +22,7 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
     let session = Session::open(invocation)?;
     block_on(async {
         concurrency::with_lease(&session.client, ttl, async |lease| {
-            // Before there is a lease, nothing has to be given back: a signal just ends it.
+            // Until there is a lease there is nothing to release, so a signal just exits.
             hold(&session, &name, &command, lease, Interrupt::listen()?).await
         })
         .await

@@ -45,7 +45,7 @@ pub fn help_utl(invocation: &mut Invocation) -> Outcome {
     flags::help_command(&tables::ETCDUTL, invocation)
 }
 
-/// What an online command works with.
+/// The client and printer of an online command.
 pub struct Session {
     /// The client.
     pub client: Client,
@@ -72,7 +72,7 @@ impl Session {
         })
     }
 
-    /// Asks any of the endpoints, within the command's time limit.
+    /// Sends a request to any endpoint, with the command's timeout.
     pub async fn ask<Q, R>(
         &self,
         path: &'static str,
@@ -91,7 +91,7 @@ impl Session {
         .await
     }
 
-    /// Asks any of the endpoints and waits for ever.
+    /// Sends a request to any endpoint, without a timeout.
     pub async fn ask_patiently<Q, R>(
         &self,
         path: &'static str,
@@ -119,7 +119,7 @@ impl Session {
         client::unary(self.client.any(), path, request, &options).await
     }
 
-    /// Prints an answer in the format asked for.
+    /// Prints a response in the format asked for.
     pub fn show(&self, response: &(impl Show + ?Sized)) -> Outcome {
         self.printer.show(response)
     }
@@ -156,14 +156,14 @@ pub fn printer(invocation: &Invocation) -> Result<Printer, Exit> {
     })
 }
 
-/// Ctrl-C and its kin, for commands that have something to give back first.
+/// Termination signals, for commands that must clean up first.
 pub struct Interrupt {
     interrupt: Signal,
     terminate: Signal,
 }
 
 impl Interrupt {
-    /// Listens from now on.
+    /// Installs the signal handlers.
     pub fn listen() -> Result<Self, Exit> {
         Ok(Self {
             interrupt: signals(SignalKind::interrupt())?,
@@ -180,12 +180,12 @@ impl Interrupt {
     }
 }
 
-/// Signals of one kind, which from now on do not end the command by themselves.
+/// Installs a handler for a signal, which then no longer terminates the process.
 pub fn signals(kind: SignalKind) -> Result<Signal, Exit> {
     signal(kind).map_err(|error| Exit::error(format!("cannot install signal handlers: {error}")))
 }
 
-/// A failed call as the end of a command.
+/// Converts an RPC error into a command failure.
 pub fn failed(error: RpcError) -> Exit {
     Exit::error(error.to_string())
 }
@@ -231,7 +231,7 @@ pub fn from_key_range(key: &[u8]) -> (Vec<u8>, Vec<u8>) {
     )
 }
 
-/// Two flags that exclude each other.
+/// The error for two mutually exclusive flags.
 pub fn exclusive(a: &str, b: &str) -> Exit {
     Exit::new(
         code::BAD_ARGS,

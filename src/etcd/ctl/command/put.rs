@@ -23,7 +23,7 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
     })
 }
 
-/// The request that arguments and flags describe; `txn` uses it, too.
+/// Builds the request from the arguments and flags. Also used by `txn`.
 pub fn request(parsed: &FlagSet) -> Result<pb::PutRequest, Exit> {
     const NEEDS: &str = "put command needs 1 argument and input from stdin or 2 arguments";
     let key = parsed.args.first().ok_or_else(|| Exit::bad_args(NEEDS))?;

@@ -12,7 +12,7 @@ use crate::flags::{FlagSet, Invocation};
 use crate::json::Object;
 use crate::print::{Sentence, fields, json};
 
-/// The end of a range that has none.
+/// The range end that means "unbounded".
 const OPEN: &[u8] = &[0];
 
 fn only_name(invocation: &Invocation, command: &str) -> Result<String, Exit> {
@@ -245,8 +245,8 @@ pub fn revoke(invocation: &mut Invocation) -> Outcome {
     })
 }
 
-/// The keys that arguments and flags name. Without a key a single permission is that
-/// of the key of one zero byte, as in the reference.
+/// The key range from the arguments and flags. An empty single key becomes `\0`, as in Google's
+/// etcdctl.
 fn range(keys: &[Vec<u8>], flags: &FlagSet) -> Result<(Vec<u8>, Vec<u8>), Exit> {
     let (prefix, from_key) = (flags.boolean("prefix"), flags.boolean("from-key"));
     let key = &keys[0];

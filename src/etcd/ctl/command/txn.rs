@@ -1,5 +1,5 @@
-//! `etcdctl txn`: compares and requests from standard input, a line each, an
-//! empty line after each of the three groups.
+//! `etcdctl txn`: reads compares, success requests and failure requests from standard input, one
+//! per line, with an empty line after each group.
 
 use std::io::BufRead;
 
@@ -84,7 +84,7 @@ struct Parts {
 }
 
 impl Parts {
-    /// Reads as far as the text makes sense; true when it does to the end.
+    /// Parses as much as possible. Returns true if the whole text was valid.
     fn read(&mut self, text: &[u8]) -> bool {
         let Ok((key, rest)) = strconv::unquote(text.trim_ascii_start()) else {
             return false;
@@ -136,7 +136,7 @@ fn parse_compare(line: &[u8]) -> Result<pb::Compare, Exit> {
             CompareTarget::Value,
             TargetUnion::Value(parts.value.clone().into()),
         ),
-        // The reference crashes on any lease; a number is the only sense it can have.
+        // Google's etcdctl crashes on any lease compare; we parse a number.
         "lease" => (CompareTarget::Lease, TargetUnion::Lease(number()?)),
         other => {
             return Err(invalid(format!(
@@ -186,8 +186,8 @@ fn parse_request(line: &[u8]) -> Result<pb::RequestOp, Exit> {
     })
 }
 
-/// Splits a line into words: double quotes with escapes, single quotes as they
-/// stand, anything else up to a space.
+/// Splits a line into words: double quotes with escapes, single quotes literally, anything else up
+/// to a space.
 pub fn split_words(line: &[u8]) -> Result<Vec<Vec<u8>>, Exit> {
     let mut words = Vec::new();
     let mut rest = line.trim_ascii();

@@ -46,8 +46,8 @@ pub fn add(invocation: &mut Invocation) -> Outcome {
     })
 }
 
-/// The user's name and password: `name:password`, or the password from a flag, from
-/// standard input or from whoever sits at the terminal.
+/// The user's name and password: `name:password`, or the password from a flag, from standard input
+/// or from a prompt.
 fn name_and_password(typed: String, flags: &FlagSet) -> Result<(String, String), Exit> {
     let flag = flags.text("new-user-password");
     if !flag.is_empty() {
@@ -246,7 +246,7 @@ pub fn revoke_role(invocation: &mut Invocation) -> Outcome {
     })
 }
 
-/// An answer that says nothing but that it is done.
+/// A response that only confirms success.
 pub fn done(text: String, header: Option<pb::ResponseHeader>, bytes: Vec<u8>) -> Sentence {
     Sentence {
         text,

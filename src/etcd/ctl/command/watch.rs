@@ -98,8 +98,8 @@ struct Plan {
 }
 
 impl Plan {
-    /// `spoken` are the words after `watch` as they stand, `args` those that
-    /// aren't flags, what follows `--` included.
+    /// `spoken` holds the raw words after `watch`, and `args` the positional arguments, including
+    /// those after `--`.
     fn from_arguments(
         spoken: &[Vec<u8>],
         args: &[Vec<u8>],
@@ -211,7 +211,7 @@ fn read_lines() -> mpsc::UnboundedReceiver<Vec<u8>> {
     std::thread::spawn(move || {
         let mut input = std::io::stdin().lock();
         let mut line = Vec::new();
-        // What follows the last line feed is no line, as in the reference.
+        // An unterminated last line is ignored, as in Google's etcdctl.
         while input.read_until(b'\n', &mut line).is_ok() && line.pop() == Some(b'\n') {
             if sender.send(std::mem::take(&mut line)).is_err() {
                 return;
@@ -234,8 +234,8 @@ fn plan_of_line(words: &[Vec<u8>], environment: &Environment) -> Result<(FlagSet
 fn report(session: &Session, event: WatchEvent, exec: &[Vec<u8>]) -> Outcome {
     let response = match event {
         WatchEvent::Ended { reason, .. } => {
-            // The reference shows a sentence that isn't one of the server's own
-            // with gRPC's wrapping; `RpcError` does that by itself.
+            // The reference shows a message that isn't one of the server's own with gRPC's
+            // wrapping; `RpcError` does that by itself.
             return report_end(session, &reason);
         }
         WatchEvent::Response { response, .. } => response,

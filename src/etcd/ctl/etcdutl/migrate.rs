@@ -1,4 +1,4 @@
-//! `etcdutl migrate` of etcd 3.6: between the storage versions 3.5 and 3.6. The only
+//! `etcdutl migrate` of etcd 3.6: migrates between the storage versions 3.5 and 3.6. The only
 //! difference between the two is the key `storageVersion` of the bucket `meta`
 //! (`server/storage/schema/schema.go` of 3.6).
 
@@ -70,7 +70,7 @@ impl std::fmt::Display for Version {
 const META: &[u8] = b"meta";
 const STORAGE_VERSION: &[u8] = b"storageVersion";
 
-/// Migrates a data directory. With `force` what speaks against it is only told.
+/// Migrates a data directory. With `force`, failed checks are only logged.
 pub fn migrate(data_dir: &Path, target: Version, force: bool) -> Result<(), OfflineError> {
     let path = database_file(data_dir);
     let db = open(&path, false)?;
@@ -135,8 +135,7 @@ fn detect(tx: &bolt::ReadTx) -> bolt::Result<Option<Version>> {
         .then_some(Version::V3_5))
 }
 
-/// Whether there is a way from one to the other, and nothing in the log that the
-/// other does not understand.
+/// Checks that the migration is supported and that the target version understands the log.
 fn possible(data_dir: &Path, current: Version, target: Version) -> Result<(), OfflineError> {
     if current.major != target.major {
         return Err(OfflineError::Other(
@@ -158,8 +157,8 @@ fn possible(data_dir: &Path, current: Version, target: Version) -> Result<(), Of
     Ok(())
 }
 
-/// Whether entries since the last snapshot use what only 3.6 has: of the requests in
-/// the log that is `downgrade_version_test` alone, which is field 9900.
+/// Whether any entry since the last snapshot requires 3.6. The only such request is
+/// `downgrade_version_test`, field 9900.
 fn log_has_downgrade_entries(data_dir: &Path) -> Result<bool, OfflineError> {
     let wal = wal_dir(data_dir);
     let from = latest_snapshot(data_dir)?;
@@ -175,7 +174,7 @@ fn log_has_downgrade_entries(data_dir: &Path) -> Result<bool, OfflineError> {
 /// `InternalRaftRequest.downgrade_version_test` of 3.6.
 const DOWNGRADE_VERSION_TEST: u64 = 9900;
 
-/// Whether a message has that field at its top. Damaged bytes have none.
+/// Whether a message has the given top-level field. False if it is malformed.
 fn has_field(mut message: &[u8], wanted: u64) -> bool {
     use prost::encoding::{DecodeContext, decode_key, skip_field};
     while !message.is_empty() {

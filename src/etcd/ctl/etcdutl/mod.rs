@@ -1,5 +1,4 @@
-//! `etcdutl`'s work on data directories beside snapshots: copying one, hashing one,
-//! migrating one, finding out what is wrong with one.
+//! `etcdutl`'s offline operations on data directories: backup, hashing, migration and checking.
 
 pub mod backup;
 pub mod check;
@@ -11,13 +10,13 @@ use std::time::Duration;
 
 use bolt::{Db, Options};
 
-/// How long a database may be locked by another before it counts as in use.
+/// How long to wait for the database lock before reporting it as in use.
 const PATIENCE: Duration = Duration::from_secs(1);
 
-/// Why work on a data directory stopped.
+/// Why an offline operation failed.
 #[derive(Debug, thiserror::Error)]
 pub enum OfflineError {
-    /// A member runs on it.
+    /// A running member is using the directory.
     #[error("{} is in use by a running etcd; stop it first", .0.display())]
     InUse(PathBuf),
     /// The database can't be read or written.
@@ -25,7 +24,7 @@ pub enum OfflineError {
     Database {
         /// The file.
         path: PathBuf,
-        /// Why.
+        /// The cause.
         reason: String,
     },
     /// The log or a raft snapshot can't be read or written.
@@ -38,10 +37,10 @@ pub enum OfflineError {
         operation: &'static str,
         /// The file.
         path: PathBuf,
-        /// Why.
+        /// The cause.
         source: std::io::Error,
     },
-    /// Anything else, as a sentence.
+    /// Any other error.
     #[error("{0}")]
     Other(String),
 }
@@ -83,9 +82,9 @@ fn database_file(data_dir: &Path) -> PathBuf {
     snap_dir(data_dir).join("db")
 }
 
-/// Opens a database that nobody uses.
+/// Opens a database, failing if it is in use.
 fn open(path: &Path, read_only: bool) -> Result<Db, OfflineError> {
-    // bbolt would make a database of a file that is not there.
+    // Opening would otherwise create a missing file.
     std::fs::metadata(path).map_err(OfflineError::file("open", path))?;
     let options = Options {
         read_only,

@@ -1,12 +1,11 @@
-//! `__complete`: the words that may stand where the cursor is, for the scripts that
-//! `completion` prints.
+//! The hidden `__complete` command, which supplies candidates to the shell completion scripts.
 
 use go::completion::{self, Answer, Directive, Request};
 
 use super::{Command, Program, find, flag_set, listed};
 use crate::exit::{Exit, Outcome};
 
-/// Prints what may stand in the place of the last word.
+/// Prints the completions for the last word.
 pub fn print(program: &'static Program, words: &[Vec<u8>], described: bool) -> Outcome {
     let Some((last, before)) = words.split_last() else {
         return Err(Exit::error("requires at least 1 arg(s), only received 0"));

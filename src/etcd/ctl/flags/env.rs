@@ -13,8 +13,8 @@ pub fn variable(prefix: &str, name: &str) -> String {
     format!("{prefix}_{}", name.replace('-', "_").to_uppercase())
 }
 
-/// Sets `flags` that the command line left alone. A variable that the command
-/// line contradicts ends the program; one that nobody knows is warned of.
+/// Sets `flags` from the environment. A variable that conflicts with the command line is fatal, and
+/// an unknown one causes a warning.
 pub fn apply(
     parsed: &mut FlagSet,
     flags: &[&'static Flag],
@@ -32,8 +32,7 @@ pub fn apply(
         let Some(value) = std::env::var_os(&name).filter(|v| !v.is_empty()) else {
             continue;
         };
-        // A value that can't be read leaves the flag alone without a word, and
-        // so does the reference.
+        // An invalid value is silently ignored, as in Google's etcdctl.
         let _ = parsed.set(flag.name, value.as_bytes());
         used.push(name);
     }

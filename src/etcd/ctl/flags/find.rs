@@ -1,6 +1,5 @@
-//! Finding the command that a command line means, as cobra's `Find` does: flags
-//! are skipped by the table of the command reached so far, so a flag of a child
-//! before the child's name is taken for one that has a value.
+//! Finds the command on a command line, like cobra's `Find`. Only the flags of the command reached
+//! so far are known, so a subcommand's flag before its name is assumed to take a value.
 
 use super::{Command, flag_set};
 use go::cobra;

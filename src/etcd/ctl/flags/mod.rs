@@ -1,8 +1,7 @@
 //! Commands and flags: one table per program, and the parser both share.
 //!
-//! It behaves like cobra 1.8 with pflag 1.0.5, which the reference is built
-//! with: flags may stand anywhere, a command may be cut to an unambiguous
-//! prefix, the same mistakes give the same texts.
+//! It behaves like cobra 1.8 with pflag 1.0.5, which etcd uses: flags may appear anywhere, commands
+//! may be abbreviated to a unique prefix, and error messages are identical.
 
 mod complete;
 mod env;
@@ -20,9 +19,9 @@ use crate::exit::{Exit, Outcome};
 
 pub use go::pflag::{Flag, FlagSet, Kind};
 
-/// A command, with the commands below it.
+/// A command and its subcommands.
 pub struct Command {
-    /// The word that calls it.
+    /// The command's name.
     pub name: &'static str,
     /// What follows the path of its parents in the usage line, name included.
     pub usage: &'static str,
@@ -33,9 +32,9 @@ pub struct Command {
     pub long: &'static str,
     /// Flags of this command alone.
     pub flags: &'static [Flag],
-    /// Flags of this command and all below it.
+    /// Flags of this command and its subcommands.
     pub persistent: &'static [Flag],
-    /// Commands below; help sorts them.
+    /// The subcommands, which help sorts by name.
     pub children: &'static [Command],
     /// What it does; `None` shows the help.
     pub run: Option<fn(&mut Invocation) -> Outcome>,
@@ -69,15 +68,15 @@ impl Command {
 /// How a program shows its help.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum HelpStyle {
-    /// `NAME:`, `USAGE:`, `OPTIONS:`… on standard output, also after a mistake.
+    /// `NAME:`, `USAGE:`, `OPTIONS:`… on standard output, also after a usage error.
     Etcdctl,
-    /// Cobra's own; after a mistake on standard error.
+    /// Cobra's default layout, on standard error after a usage error.
     Cobra,
 }
 
-/// A program: its commands and its habits.
+/// A program's commands and help style.
 pub struct Program {
-    /// The command without a name before it.
+    /// The root command.
     pub root: Command,
     /// How help looks.
     pub style: HelpStyle,
@@ -99,12 +98,12 @@ impl Invocation {
         &self.parsed.args
     }
 
-    /// A truth value; false when the command has no such flag.
+    /// A boolean flag's value; false when the command has no such flag.
     pub fn flag(&self, name: &str) -> bool {
         self.parsed.boolean(name)
     }
 
-    /// A text; empty when the command has no such flag.
+    /// A string flag's value; empty when the command has no such flag.
     pub fn text(&self, name: &str) -> &str {
         self.parsed.text(name)
     }
@@ -126,7 +125,7 @@ impl Invocation {
         env::apply(&mut self.parsed, &inherited, prefix, extra)
     }
 
-    /// The flags that the parents hand down, sorted by name.
+    /// The inherited flags, sorted by name.
     pub fn inherited(&self) -> Vec<&'static Flag> {
         let (_, parents) = self
             .path
@@ -138,14 +137,14 @@ impl Invocation {
     }
 }
 
-/// Runs a program on a command line; gives the exit status.
+/// Runs a program on a command line and returns the exit status.
 pub fn run(program: &'static Program, words: Vec<OsString>) -> u8 {
     let words: Vec<Vec<u8>> = words.into_iter().map(OsStringExt::into_vec).collect();
     match dispatch(program, words) {
         Ok(()) => 0,
         Err(exit) => {
             if let Some(message) = exit.message {
-                // Nothing is left to tell when standard error is closed.
+                // There is nowhere to report a closed standard error.
                 let _ = writeln!(std::io::stderr(), "Error: {message}");
             }
             exit.code
@@ -228,7 +227,7 @@ fn usage(style: HelpStyle, path: &[&'static Command]) -> String {
     }
 }
 
-/// Standard output may be closed by the reader (`| head`); that is no failure of ours.
+/// Prints to standard output, ignoring a closed pipe (`| head`).
 fn print_stdout(text: &str) {
     let _ = std::io::stdout().write_all(text.as_bytes());
 }
@@ -253,7 +252,7 @@ fn listed(command: &'static Command) -> Vec<&'static Command> {
     children
 }
 
-/// Flags of the command itself (its own and those it hands down), help included, sorted.
+/// Flags of the command itself (local and persistent), help included, sorted.
 fn local_flags(path: &[&'static Command]) -> Vec<&'static Flag> {
     let command = path.last().expect("a path holds at least the root");
     let mut flags: Vec<&'static Flag> = command.flags.iter().chain(command.persistent).collect();
@@ -289,8 +288,7 @@ fn use_line(path: &[&'static Command]) -> String {
     line
 }
 
-/// Reads a line of words as one of the program's commands with its own flags
-/// only; the error is a sentence.
+/// Parses a line as one of the program's commands, accepting only that command's own flags.
 pub fn parse_line(
     program: &'static Program,
     words: &[Vec<u8>],

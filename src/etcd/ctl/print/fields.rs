@@ -1,4 +1,4 @@
-//! One field a line: `"Key" : "a"`.
+//! The `fields` output format, with one field per line: `"Key" : "a"`.
 
 use wire::etcdserverpb as pb;
 use wire::etcdserverpb::response_op::Response as Op;
@@ -16,7 +16,7 @@ fn quoted(out: &mut Vec<u8>, name: &str, value: impl AsRef<[u8]>) {
     plain(out, name, quote(value.as_ref()));
 }
 
-/// The header of every answer.
+/// The header of every response.
 pub fn header(header: &pb::ResponseHeader, out: &mut Vec<u8>) {
     plain(out, "ClusterID", header.cluster_id);
     plain(out, "MemberID", header.member_id);
@@ -24,7 +24,7 @@ pub fn header(header: &pb::ResponseHeader, out: &mut Vec<u8>) {
     plain(out, "RaftTerm", header.raft_term);
 }
 
-/// An answer that is nothing but a header.
+/// A response that is nothing but a header.
 pub fn only_header(value: Option<&pb::ResponseHeader>) -> Vec<u8> {
     let mut out = Vec::new();
     head(value, &mut out);

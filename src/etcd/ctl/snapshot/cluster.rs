@@ -13,7 +13,7 @@ use crate::log::{Field, Level, console};
 use crate::urls;
 use go::quote;
 
-/// How long a name of `--initial-advertise-peer-urls` may stay unknown.
+/// How long to retry resolving a host in `--initial-advertise-peer-urls`.
 const RESOLVE_TIMEOUT: Duration = Duration::from_secs(30);
 const RESOLVE_PAUSE: Duration = Duration::from_secs(1);
 
@@ -99,8 +99,8 @@ fn show(urls: &UrlsByName) -> String {
     pairs.join(",")
 }
 
-/// The member's URLs in the two flags must be the same, if need be after names
-/// have been looked up.
+/// The member's URLs in the two flags must be the same, if necessary after names have been looked
+/// up.
 fn check_advertised(
     name: &str,
     own: &[String],
@@ -173,7 +173,7 @@ fn same_urls(a: &[String], b: &[String]) -> Result<(), String> {
     }
 }
 
-/// Puts the address in the place of the name. `localhost` stays as it is.
+/// Resolves a URL's host to an address, except for `localhost`.
 fn resolve(url: &str, deadline: Instant) -> Result<String, String> {
     let Some((scheme @ ("http" | "https"), address)) = url.split_once("://") else {
         return Ok(url.into());

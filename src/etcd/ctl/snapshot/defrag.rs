@@ -14,10 +14,10 @@ use go::{humanize, quote};
 /// Keys written in one transaction.
 const BATCH: usize = 10_000;
 
-/// How full pages are made (keys of later revisions only ever come at the end).
+/// The page fill factor. It is high because revisions are only appended.
 const FILL: f64 = 0.9;
 
-/// How long the lock may be held by another before something is said.
+/// How long to wait for the lock before printing a notice.
 const PATIENCE: Duration = Duration::from_secs(1);
 
 /// Rewrites `data_dir/member/snap/db`.
@@ -96,7 +96,7 @@ fn open(path: &Path) -> Result<Db, SnapshotError> {
     .map_err(SnapshotError::database)
 }
 
-/// Copies all buckets; gives the new size and how much of it is used.
+/// Copies all buckets. Returns the new size and the bytes in use.
 fn copy(db: &Db, target: &Path) -> Result<(u64, u64), SnapshotError> {
     copy_all(db, target).map_err(SnapshotError::database)
 }
@@ -120,14 +120,14 @@ fn copy_all(db: &Db, target: &Path) -> bolt::Result<(u64, u64)> {
     copy.commit()?;
     to.sync()?;
     to.close()?;
-    // Opened anew it knows which pages the copying has left free.
+    // Reopen it to count the free pages.
     let to = Db::open(target, options)?;
     let sizes = (to.size_bytes(), to.in_use_bytes());
     to.close()?;
     Ok(sizes)
 }
 
-/// A copy under way: buckets share transactions, as in the reference.
+/// A copy in progress: buckets share transactions, as in the reference.
 struct Copy {
     to: Db,
     /// `None` between two transactions.

@@ -1,4 +1,4 @@
-//! What goes wrong with snapshots; the texts are the reference's where it has one.
+//! Snapshot errors, with etcd's messages where it has them.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -7,7 +7,7 @@ use crate::urls::UrlError;
 use go::os;
 use go::quote;
 
-/// See the module.
+/// Why a snapshot operation failed.
 #[derive(Debug, thiserror::Error)]
 pub enum SnapshotError {
     /// A file operation failed.
@@ -17,54 +17,54 @@ pub enum SnapshotError {
         operation: &'static str,
         /// The file.
         path: PathBuf,
-        /// Why.
+        /// The cause.
         source: io::Error,
     },
-    /// The snapshot's temporary file can't be made.
+    /// The snapshot's temporary file can't be created.
     #[error("could not open {} ({})", .path.display(), os::path_error("open", .path, .source))]
     Part {
         /// The temporary file.
         path: PathBuf,
-        /// Why.
+        /// The cause.
         source: io::Error,
     },
-    /// The finished file can't be put in its place.
+    /// The finished file can't be renamed into place.
     #[error("could not rename {} to {} (rename {} {}: {})", .from.display(), .to.display(), .from.display(), .to.display(), go::errno(.source))]
     Rename {
         /// The temporary file.
         from: PathBuf,
         /// Where it should go.
         to: PathBuf,
-        /// Why.
+        /// The cause.
         source: io::Error,
     },
     /// More than one endpoint was named.
     #[error("snapshot must be requested to one selected node, not multiple [{}]", .0.join(" "))]
     Endpoints(Vec<String>),
-    /// The member could not be asked, or stopped answering.
+    /// The request to the member failed.
     #[error("{0}")]
     Call(String),
-    /// What came has no hash at its end.
+    /// The received snapshot has no trailing hash.
     #[error("sha256 checksum not found [bytes: {0}]")]
     NoHash(u64),
-    /// The file has no hash at its end and nobody said that this is right.
+    /// The file has no trailing hash, and `--skip-hash-check` isn't set.
     #[error("snapshot missing hash but --skip-hash-check=false")]
     MissingHash,
-    /// The hash at the end is not the hash of what stands before it.
+    /// The trailing hash doesn't match the contents.
     #[error("expected sha256 {}, got {}", bytes(.expected), bytes(.got))]
     WrongHash {
-        /// At the end of the file.
+        /// The stored hash.
         expected: Vec<u8>,
-        /// Of the file.
+        /// The computed hash.
         got: Vec<u8>,
     },
-    /// Something is in the data directory already.
+    /// The data directory isn't empty.
     #[error("data-dir {} not empty or could not be read", quote(.0.as_os_str().as_encoded_bytes()))]
     DataDir(PathBuf),
-    /// The log's directory is there already.
+    /// The WAL directory already exists.
     #[error("wal-dir {} exists", quote(.0.as_os_str().as_encoded_bytes()))]
     WalDir(PathBuf),
-    /// A URL that no member can have.
+    /// An invalid member URL.
     #[error(transparent)]
     Url(#[from] UrlError),
     /// The member's name isn't in `--initial-cluster`.
@@ -76,10 +76,10 @@ pub enum SnapshotError {
     /// Two members have the same ID.
     #[error("{0}")]
     Cluster(String),
-    /// The member's URLs there and here differ.
+    /// The advertised peer URLs don't match `--initial-cluster`.
     #[error("{0}")]
     Advertised(String),
-    /// An empty file, which the reference tries to make a database of.
+    /// The file is empty, so etcd would try to initialise it.
     #[error("write {}: bad file descriptor", .0.display())]
     Empty(PathBuf),
     /// The database is damaged.
@@ -94,7 +94,7 @@ pub enum SnapshotError {
 }
 
 impl SnapshotError {
-    /// A failure of the engine, in bbolt's words where it has some.
+    /// Wraps a storage error, using bbolt's message if there is one.
     pub fn database(error: bolt::Error) -> Self {
         Self::Database(match error.reference_text() {
             Some(text) => text.to_owned(),

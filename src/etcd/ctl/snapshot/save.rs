@@ -19,8 +19,8 @@ const EEXIST: i32 = 17;
 
 const PATH: &str = "/etcdserverpb.Maintenance/Snapshot";
 
-/// Fetches a snapshot from the one endpoint of `config`. The file appears only
-/// when it is whole and on the disk.
+/// Fetches a snapshot from the one endpoint of `config`. The file appears only when it is complete
+/// and synced.
 pub async fn save(
     config: Config,
     file: &Path,
@@ -80,7 +80,7 @@ pub async fn save(
     Ok(())
 }
 
-/// Streams the snapshot into the file; gives its length.
+/// Streams the snapshot into the file and returns its length.
 async fn fetch(
     client: &Client,
     part: &Part,
@@ -141,7 +141,7 @@ async fn fetch(
     Ok(length)
 }
 
-/// The file while it isn't whole; removed unless it was renamed.
+/// The partial file, which is removed on drop unless it was renamed.
 struct Part {
     path: PathBuf,
     file: File,

@@ -1,4 +1,4 @@
-//! `snapshot status`: what a snapshot file, or a copied database, holds.
+//! `snapshot status`: summarises a snapshot or database file.
 
 use std::fs;
 use std::path::Path;
@@ -11,7 +11,7 @@ use crate::json::Object;
 use crate::table;
 use go::humanize;
 
-/// What a file holds.
+/// A summary of a snapshot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Status {
     /// CRC-32C over all names, keys and values.
@@ -21,20 +21,20 @@ pub struct Status {
     /// Keys of all buckets together: every revision counts, and so do leases,
     /// members and the rest.
     pub keys: u64,
-    /// Bytes of the database, free pages included, the hash at the end not.
+    /// The database size, including free pages but not the trailing hash.
     pub bytes: u64,
 }
 
 /// The formats that a status has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StatusFormat {
-    /// For people.
+    /// Human-readable text.
     Simple,
-    /// One field a line.
+    /// One field per line.
     Fields,
     /// JSON.
     Json,
-    /// Known, but not for this answer.
+    /// A valid format that this command doesn't support.
     Protobuf,
     /// A table.
     Table,

@@ -1,5 +1,5 @@
-//! A client of several endpoints, which asks them in turn until one answers
-//! (`client/v2/client.go`, `ctlv2/command/util.go`).
+//! The v2 client, which tries its endpoints in turn (`client/v2/client.go`,
+//! `ctlv2/command/util.go`).
 
 use std::{
     fmt,
@@ -24,28 +24,28 @@ use go::quote;
 const DEFAULT_ENDPOINTS: &str = "http://127.0.0.1:2379,http://127.0.0.1:4001";
 /// `defaultDialTimeout`.
 const DIAL_TIMEOUT: Duration = Duration::from_secs(30);
-/// Redirects that are followed.
+/// Maximum number of redirects.
 const REDIRECTS: usize = 10;
 
 /// Why a request failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Failure {
-    /// The v2 API has refused it.
+    /// A v2 API error.
     Keys {
         code: i64,
         message: String,
         cause: String,
         index: u64,
     },
-    /// No endpoint has answered; why, for each.
+    /// All endpoints failed. Holds each one's error.
     Cluster(Vec<Failure>),
     /// No connection.
     Connection(String),
-    /// The command's limit has passed.
+    /// The command timed out.
     Deadline,
-    /// The members have not said where they are.
+    /// No member has published client URLs.
     NoEndpoints,
-    /// An answer without a body.
+    /// A response without a body.
     EmptyBody,
     /// Anything else.
     Other(String),
@@ -83,7 +83,7 @@ pub fn detail(all: &[Failure]) -> String {
 }
 
 impl Failure {
-    /// An answer that is not the API's JSON.
+    /// A response that is not the API's JSON.
     pub fn invalid_json() -> Self {
         Self::Other(
             "client: response is invalid json. The endpoint is probably not valid etcd cluster endpoint"
@@ -112,21 +112,21 @@ pub struct Member {
     pub client_urls: Vec<String>,
 }
 
-/// A client; it waits for answers by itself.
+/// A blocking client.
 pub struct Client {
     runtime: Runtime,
     transport: Transport,
     endpoints: Vec<Url>,
     /// The endpoint that answered last.
     pinned: usize,
-    /// Limit of a command's requests together.
+    /// The timeout for the whole command.
     total: Option<Duration>,
     debug: bool,
 }
 
 impl Client {
-    /// As the flags say, with the members' own URLs unless `--no-sync` is given
-    /// (`mustNewClient`).
+    /// Creates a client from the flags, and syncs its endpoints from the cluster unless `--no-sync`
+    /// is given (`mustNewClient`).
     pub fn new(context: &Context) -> Result<Self, End> {
         let mut client = Self::build(context)?;
         let debug = client.debug;
@@ -149,7 +149,7 @@ impl Client {
                 Err(failure) if failure.is_connection() => {
                     return Err(End::error(code::BAD_CONNECTION, &failure));
                 }
-                // The command itself will tell.
+                // The command's own request will report the error.
                 Err(_) | Ok(()) => {}
             }
             if debug {
@@ -162,7 +162,7 @@ impl Client {
         Ok(client)
     }
 
-    /// As the flags say, and nothing asked of the members (`mustNewClientNoSync`).
+    /// Creates a client without syncing its endpoints (`mustNewClientNoSync`).
     pub fn without_sync(context: &Context) -> Result<Self, End> {
         let client = Self::build(context)?;
         if client.debug {
@@ -171,7 +171,7 @@ impl Client {
         Ok(client)
     }
 
-    /// Says the endpoints once more if `--debug` is given, as some commands do.
+    /// Prints the endpoints once more if `--debug` is given, as some commands do.
     pub fn tell_endpoints(&self) {
         if self.debug {
             tell!("Cluster-Endpoints: {}", self.shown(", "));
@@ -231,14 +231,14 @@ impl Client {
         runtime.block_on(within(total, exchange.sync()))
     }
 
-    /// Asks within the command's limit. `once`: the next endpoint is not tried, because
-    /// the first may have done it.
+    /// Sends a request with the command's timeout. With `once` there is no failover, since the
+    /// first endpoint may have executed it.
     pub fn ask(&mut self, request: &Request, once: bool) -> Result<Answer, Failure> {
         let (runtime, mut exchange, total) = self.parts();
         runtime.block_on(within(total, exchange.ask(request, once)))
     }
 
-    /// Asks without a limit of the whole.
+    /// Sends a request without an overall timeout.
     pub fn ask_for_ever(&mut self, request: &Request) -> Result<Answer, Failure> {
         let (runtime, mut exchange, _) = self.parts();
         runtime.block_on(exchange.ask(request, false))
@@ -259,7 +259,7 @@ impl Client {
         self.runtime.block_on(transport.ask(&parsed, &request))
     }
 
-    /// The members, with the command's limit or without.
+    /// Lists the members, with the command's timeout if `limited`.
     pub fn members(&mut self, limited: bool) -> Result<Vec<Member>, Failure> {
         let request = members_request();
         let answer = match limited {
@@ -270,7 +270,7 @@ impl Client {
     }
 }
 
-/// Waits as long as the limit says; one of zero has passed already, as Go has it.
+/// Applies a timeout. Zero expires immediately, as in Go.
 async fn within<T>(
     total: Option<Duration>,
     work: impl Future<Output = Result<T, Failure>>,
@@ -322,7 +322,7 @@ struct Exchange<'a> {
 }
 
 impl Exchange<'_> {
-    /// Takes the members' own URLs for endpoints.
+    /// Replaces the endpoints with the members' client URLs.
     async fn sync(&mut self) -> Result<(), Failure> {
         let members = read_members(&self.ask(&members_request(), false).await?)?;
         let urls: Vec<String> = members
@@ -376,7 +376,7 @@ impl Exchange<'_> {
             failures.push(failure);
             if once {
                 *self.pinned = (at + 1) % count;
-                // The first failure is what is told of a server's error.
+                // For a server error, report the first failure.
                 return Err(failures.swap_remove(0));
             }
         }
@@ -386,7 +386,7 @@ impl Exchange<'_> {
         }
     }
 
-    /// Asks one endpoint, and wherever it sends us.
+    /// Sends a request to one endpoint, following redirects.
     async fn follow(&self, endpoint: &Url, request: &Request) -> Result<Answer, Failure> {
         let path = super::url::canonical_path(&format!("{}{}", endpoint.path, request.path));
         let mut url = endpoint.with(&path, &request.query);
@@ -426,7 +426,7 @@ impl Exchange<'_> {
     }
 }
 
-/// Whose SRV records name the endpoints, and whether those without TLS are taken.
+/// The SRV discovery domain, and whether non-TLS endpoints are accepted.
 struct Discovery {
     domain: String,
     insecure: bool,
@@ -448,14 +448,13 @@ impl Discovery {
             .map_err(|exit| exit.message.unwrap_or_default())
     }
 
-    /// The name that servers must prove: records come from whoever answers for DNS.
+    /// The server name to verify, since the DNS records themselves aren't trusted.
     fn server_name(self) -> Option<String> {
         Some(self.domain).filter(|domain| !self.insecure && !domain.is_empty())
     }
 }
 
-/// The endpoints that DNS names, else those of the flags, else those of the
-/// environment, else the usual ones.
+/// The endpoints from DNS, the flags, the environment or the defaults, in that order.
 fn endpoints(context: &Context) -> Result<Vec<Url>, String> {
     let found = Discovery::of(context).endpoints()?;
     if !found.is_empty() {
@@ -477,7 +476,7 @@ fn endpoints(context: &Context) -> Result<Vec<Url>, String> {
             if url.scheme.is_empty() {
                 "http".clone_into(&mut url.scheme);
             }
-            // Written and read again, a bare name has become a host.
+            // Formatting and reparsing turns a bare name into a host.
             Url::parse(&url.to_string())
         })
         .collect()
@@ -498,7 +497,7 @@ fn authorization(context: &Context) -> Result<Option<String>, End> {
     Ok(Some(format!("Basic {encoded}")))
 }
 
-/// In any order, so that not every client asks the same member.
+/// Shuffles the endpoints to spread the load.
 fn shuffled(mut urls: Vec<Url>) -> Vec<Url> {
     for at in (1..urls.len()).rev() {
         let random = RandomState::new().build_hasher().finish();

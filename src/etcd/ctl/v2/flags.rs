@@ -1,5 +1,5 @@
-//! Flags as Go's package `flag` reads them, after `urfave/cli` 1.22 has moved those of a
-//! command before its other words.
+//! Parses flags like Go's `flag` package, after moving them before the arguments as `urfave/cli`
+//! 1.22 does.
 
 use std::collections::BTreeMap;
 
@@ -67,7 +67,7 @@ impl Values {
     }
 }
 
-/// Reads flags up to the first word that is none; the values and what follows.
+/// Parses flags up to the first positional argument. Returns their values and the remaining words.
 pub fn parse(flags: &[Flag], words: &[String]) -> Result<(Values, Vec<String>), String> {
     let mut values = Values::default();
     let mut used: BTreeMap<&str, &str> = BTreeMap::new();

@@ -1,10 +1,10 @@
-//! JSON that is not, in the words of Go's `encoding/json`.
+//! JSON syntax errors, worded like those of Go's `encoding/json`.
 
 use serde::de::DeserializeOwned;
 
 use super::client::Failure;
 
-/// Reads JSON; the failure says what Go would.
+/// Parses JSON, with Go's error messages.
 pub fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, Failure> {
     serde_json::from_slice(body)
         .map_err(|error| Failure::Other(syntax_error(body).unwrap_or_else(|| error.to_string())))

@@ -50,7 +50,7 @@ fn commands(commands: &[Command]) -> Vec<(String, String)> {
         .collect()
 }
 
-/// Of the program.
+/// Prints the program's help.
 pub fn app() {
     let mut names = commands(COMMANDS);
     names.push((
@@ -71,7 +71,7 @@ pub fn app() {
     );
 }
 
-/// Of a group of commands.
+/// Prints the help for a command group.
 pub fn group(group: &Command) {
     let name = format!("etcdctl {}", group.name);
     let (names, flags) = (columns(&commands(group.children)), columns(&[flag(&HELP)]));
@@ -81,7 +81,7 @@ pub fn group(group: &Command) {
     );
 }
 
-/// Of a command; `above` is what comes before its name.
+/// Prints a command's help; `above` is what comes before its name.
 pub fn command(command: &Command, above: &str) {
     let name = format!("{above} {}", command.name);
     let args = match command.args {
@@ -113,7 +113,7 @@ pub fn command(command: &Command, above: &str) {
     );
 }
 
-/// Of `help` itself.
+/// Prints the help for `help` itself.
 pub fn help(above: &str) {
     say!(
         "NAME:\n   {above} help - Lists the commands, or shows help for one\n\nUSAGE:\n   {above} help [command]"

@@ -1,4 +1,4 @@
-//! One HTTP/1.1 request, with the failures of Go's `http.Transport` in its words.
+//! Sends one HTTP/1.1 request, with the error messages of Go's `http.Transport`.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use tokio::time::timeout;
 
 use super::{client::Failure, url::Url};
 
-/// What is asked.
+/// An HTTP request.
 #[derive(Clone, Debug, Default)]
 pub struct Request {
     pub method: &'static str,
@@ -19,11 +19,11 @@ pub struct Request {
     pub query: String,
     pub content_type: Option<&'static str>,
     pub body: Option<String>,
-    /// The answer may take for ever.
+    /// Whether this is a long poll.
     pub waits: bool,
 }
 
-/// What came back.
+/// An HTTP response.
 #[derive(Debug)]
 pub struct Answer {
     pub status: u16,
@@ -39,16 +39,16 @@ pub struct Answer {
 pub struct Transport {
     pub tls: ClientConfig,
     pub dial_timeout: Duration,
-    /// Limit of everything before the answer's body.
+    /// The timeout for receiving the response headers.
     pub header_timeout: Option<Duration>,
     /// The value of `Authorization`, if any.
     pub authorization: Option<String>,
-    /// The name that a certificate must carry in the place of the URL's host.
+    /// The name to verify instead of the URL's host.
     pub server_name: Option<String>,
 }
 
 impl Transport {
-    /// Asks at `url`, whose path and query are those of the request.
+    /// Sends the request to `url`, which already includes its path and query.
     pub async fn ask(&self, url: &Url, request: &Request) -> Result<Answer, Failure> {
         let head = self.send(url, request);
         let limit = self.header_timeout.filter(|_| !request.waits);

@@ -1,5 +1,4 @@
-//! Answers of `/v2/keys`, and how they are shown (`client/v2/keys.go`,
-//! `ctlv2/command/format.go`).
+//! Parses and prints `/v2/keys` responses (`client/v2/keys.go`, `ctlv2/command/format.go`).
 
 use serde::{Deserialize, Serialize};
 
@@ -39,7 +38,7 @@ pub struct Response {
     pub index: u64,
 }
 
-/// Reads an answer (`unmarshalHTTPResponse`).
+/// Reads a response (`unmarshalHTTPResponse`).
 pub fn read(answer: &Answer) -> Result<Response, Failure> {
     #[derive(Default, Deserialize)]
     #[serde(default)]
@@ -73,7 +72,7 @@ pub fn read(answer: &Answer) -> Result<Response, Failure> {
 }
 
 impl Response {
-    /// Shows the key in a form (`printResponseKey`).
+    /// Prints the key in the given output format (`printResponseKey`).
     pub fn show(&self, form: &str) {
         let before = self.prev_node.clone().unwrap_or_default();
         match form {

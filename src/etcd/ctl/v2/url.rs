@@ -1,5 +1,4 @@
-//! URLs of endpoints as Go's `net/url` reads and writes them, as far as an endpoint has
-//! something to write.
+//! The subset of Go's `net/url` that endpoint URLs need.
 
 use std::fmt;
 

@@ -8,14 +8,13 @@ use super::{
     table::{self, Kind},
 };
 
-/// Keys that stand for several flags, by what they are called in the file.
+/// The file's sections that map to several flags.
 const SECURITY: [(&str, &str); 2] = [
     ("client-transport-security", ""),
     ("peer-transport-security", "peer-"),
 ];
 
-/// Flags that the file has no key for. What secures a connection stands in the sections
-/// above, and options of sockets in one of their own.
+/// Flags without a top-level key in the file. TLS and socket options have their own sections.
 const FLAGS_ONLY: &[&str] = &[
     "auto-tls",
     "cert-file",
@@ -46,19 +45,17 @@ const FLAGS_ONLY: &[&str] = &[
     "version",
 ];
 
-/// Keys that the reference reads after it has checked all others, so that a value of the
-/// wrong kind comes to light only then. They matter to nothing but what is refused.
+/// Keys that etcd reads last, so their type errors are reported after all others. They only
+/// configure unsupported features.
 fn is_late(key: &str) -> bool {
     key == "discovery-fallback" || key.starts_with("proxy")
 }
 
-/// Reads the text of a configuration file. The second part of the answer lists
-/// keys that mean nothing; the reference passes over them in silence, the caller
-/// should say them.
+/// Parses a configuration file. Also returns the unknown keys, which etcd silently ignores but the
+/// caller should log.
 ///
 /// # Errors
-/// Where the YAML breaks, or which key has a value of the wrong type, in the
-/// reference's words.
+/// Invalid YAML or a value of the wrong type, with etcd's message.
 pub fn parse(text: &str) -> Result<(Values, Vec<String>), String> {
     let document = go::yaml::parse_one(text)
         .map_err(|error| format!("error converting YAML to JSON: {error}"))?;
@@ -173,7 +170,7 @@ impl File {
     }
 }
 
-/// The names that clients may have, which only the file can tell and no flag.
+/// Rejects restrictions on client names, which can only be set in the file.
 fn refuse_client_names(value: &Value, key: &str) -> Result<(), String> {
     match value {
         Value::Array(names) if names.iter().all(Value::is_string) => match names.is_empty() {

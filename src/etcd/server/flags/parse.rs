@@ -1,5 +1,5 @@
-//! Reads a command line as Go's `flag` package reads it, and the `ETCD_…`
-//! environment as etcd does (`pkg/flags/flag.go`).
+//! Parses the command line like Go's `flag` package, and the `ETCD_…` environment as etcd does
+//! (`pkg/flags/flag.go`).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,14 +19,14 @@ pub enum Asked {
     Help,
 }
 
-/// The values that were given, by the flag's name; each one has been checked.
+/// The validated flag values, by name.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Values {
     given: BTreeMap<&'static str, String>,
 }
 
 impl Values {
-    /// Whether the flag was given, be it with its default.
+    /// Whether the flag was given, even with its default value.
     #[must_use]
     pub fn is_set(&self, name: &str) -> bool {
         self.given.contains_key(name)
@@ -41,13 +41,13 @@ impl Values {
         }
     }
 
-    /// A yes or no.
+    /// A boolean flag's value.
     #[must_use]
     pub fn bool(&self, name: &str) -> bool {
         strconv::parse_bool(self.text(name).as_bytes()).unwrap_or(false)
     }
 
-    /// A number; 0 stands for what can't be read, which [`Values::set`] does not let in.
+    /// An unsigned flag's value. [`Values::set`] has already validated it.
     #[must_use]
     pub fn uint(&self, name: &str) -> u64 {
         strconv::parse_u64(self.text(name).as_bytes(), 0).unwrap_or(0)
@@ -92,7 +92,7 @@ impl Values {
     /// Gives a flag a value.
     ///
     /// # Errors
-    /// Why the value can't be, in Go's words, without the flag's name.
+    /// Go's message for the invalid value, without the flag's name.
     pub fn set(&mut self, flag: &'static Flag, value: &str) -> Result<(), String> {
         check(flag, value)?;
         self.given.insert(flag.name, value.to_owned());
@@ -132,11 +132,11 @@ fn check(flag: &Flag, value: &str) -> Result<(), String> {
     }
 }
 
-/// Reads the words after the program's name.
+/// Parses the arguments after the program name.
 ///
 /// # Errors
-/// What Go's `flag` package prints on standard error before the usage (exit
-/// status 2), or, as [`Trouble::Stray`], the first word that is no flag.
+/// What Go's `flag` package prints on standard error before the usage (exit status 2), or, as
+/// [`Trouble::Stray`], the first positional argument.
 pub fn command_line(mut words: &[String]) -> Result<Asked, Trouble> {
     let mut values = Values::default();
     let find = |name: &str| table::find(name).map(|flag| (flag, go_kind(flag)));
@@ -156,22 +156,22 @@ pub fn command_line(mut words: &[String]) -> Result<Asked, Trouble> {
 /// Why a command line can't be read.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Trouble {
-    /// Said on standard error before the usage; exit status 2.
+    /// Printed on standard error before the usage; exit status 2.
     Usage(String),
-    /// A word that is no flag; exit status 1.
+    /// A positional argument; exit status 1.
     Stray(String),
 }
 
-/// What reading the environment found worth saying.
+/// Something to log about an environment variable.
 #[derive(Debug, PartialEq, Eq)]
 pub enum EnvNote {
     /// A variable was used: its name and value.
     Used(String, String),
     /// `ETCD_VERSION`, which would otherwise be taken for the flag: its value.
     Version(String),
-    /// A variable that starts with `ETCD_` and is no flag: name and value.
+    /// A variable that starts with `ETCD_` and matches no flag: name and value.
     Unknown(String),
-    /// A variable whose flag stands on the command line too; the server must not start.
+    /// A variable whose flag is also on the command line; the server must not start.
     Shadowed(String),
 }
 
@@ -184,7 +184,7 @@ pub fn env_name(flag: &str) -> String {
 /// Takes flags that the command line does not give from `ETCD_…` variables.
 ///
 /// # Errors
-/// A variable whose value can't be, in the reference's words.
+/// A variable has an invalid value. The message is etcd's.
 pub fn environment(
     values: &mut Values,
     env: &BTreeMap<String, String>,

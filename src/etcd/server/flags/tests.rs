@@ -1,4 +1,4 @@
-//! Flags against what etcd 3.5.16 was seen to say.
+//! Tests flag handling against recorded output of etcd 3.5.16.
 
 use std::{collections::BTreeMap, time::Duration};
 

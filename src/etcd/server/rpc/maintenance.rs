@@ -1,4 +1,4 @@
-//! `etcdserverpb.Maintenance`.
+//! The `etcdserverpb.Maintenance` service.
 
 use std::{io, time::Instant};
 
@@ -17,9 +17,9 @@ use wire::etcdserverpb::{
 use super::{Context, caller, status};
 use crate::{measures::measures, server::EtcdError};
 
-/// Bytes in one piece of a snapshot, as the reference cuts it.
+/// Snapshot chunk size in bytes, as in etcd.
 const SNAPSHOT_PIECE: usize = 32 * 1024;
-/// Pieces that may wait for a slow client.
+/// Number of chunks buffered for a slow client.
 const BUFFER: usize = 8;
 
 type Pieces = mpsc::Sender<Result<SnapshotResponse, Status>>;
@@ -131,8 +131,7 @@ impl Maintenance for Context {
 }
 
 impl Context {
-    /// Refuses all but those with the role root, in the words that 3.5.16 has inside:
-    /// it does not translate them here.
+    /// Requires the root role. etcd 3.5.16 returns its internal error text here, so we do too.
     async fn admit_admin<T>(&self, request: &Request<T>) -> Result<(), Status> {
         use mvcc::Error as State;
         let refused = match self.server.permit_admin(&caller(request)).await {
@@ -169,7 +168,7 @@ fn send_snapshot(snapshot: &bolt::ReadTx, pieces: Pieces) {
         .map_err(|error| error.to_string());
     if let Err(error) = written.and_then(|_| out.hand_over().map_err(|error| error.to_string())) {
         crate::warn!("v3rpc/maintenance.go:150", "failed to send database snapshot to client", "error" => error);
-        // Without this the client would take what it has for the whole; it may have gone.
+        // Send the error, or the client would take the partial snapshot as complete.
         let _ = out.pieces.blocking_send(Err(Status::unknown(error)));
         return;
     }
@@ -192,7 +191,7 @@ fn send_snapshot(snapshot: &bolt::ReadTx, pieces: Pieces) {
     }
 }
 
-/// Cuts what is written into pieces of 32 KiB.
+/// Splits the output into 32 KiB chunks.
 struct PieceWriter {
     pieces: Pieces,
     buffer: BytesMut,

@@ -1,4 +1,4 @@
-//! Status, hashes, snapshots, defragmentation, alarms, moving the leader.
+//! The maintenance API: status, hashes, snapshots, defragmentation, alarms and leadership transfer.
 
 use std::{
     path::Path,
@@ -61,9 +61,8 @@ impl Server {
         })
     }
 
-    /// Rewrites the db file without its free pages. What a compaction has promised to
-    /// free is freed first: the new file is made of what is there when it begins, and
-    /// `compact` is answered before its work is done.
+    /// Rewrites the database without its free pages. Waits for pending compactions first, because
+    /// `compact` returns before the space is actually freed.
     pub async fn defragment(&self) -> Result<(), EtcdError> {
         self.compacted_up_to(i64::MAX).await?;
         let options = self.0.bolt_options.clone();
@@ -102,7 +101,7 @@ impl Server {
         }
     }
 
-    /// Hands the leadership to another voter and waits until that is done.
+    /// Transfers leadership to another voter and waits for completion.
     pub async fn move_leader(&self, target: u64) -> Result<(), EtcdError> {
         if !self.is_leader() {
             return Err(EtcdError::NotLeader);
@@ -134,7 +133,7 @@ impl Server {
         }
     }
 
-    /// Gives the leadership away before a stop, so that the others need no election.
+    /// Transfers leadership before shutdown, to avoid an election timeout.
     pub async fn transfer_leadership(&self) {
         let others: Vec<_> = self
             .voting_ids()
@@ -169,7 +168,7 @@ impl Server {
             self.log_failed_transfer(&EtcdError::Unhealthy);
             return;
         };
-        // If it goes away too, which is how whole clusters stop, there is nobody to wait for.
+        // Stop waiting if the target goes down too, as happens when the whole cluster stops.
         let gone = async {
             while transport.active_since(id).is_some() {
                 tokio::time::sleep(Duration::from_millis(20)).await;
@@ -191,7 +190,7 @@ impl Server {
     }
 }
 
-/// [`Store::defragment`] with a line before and one after it that tell the sizes.
+/// Runs [`Store::defragment`] and logs the sizes before and after.
 pub(super) fn defragment(
     store: &Store,
     path: &Path,
@@ -221,7 +220,7 @@ pub(super) fn defragment(
     Ok(())
 }
 
-/// Notes kinds of alarm that the first member has raised or the last one has given up.
+/// Logs alarm types that were raised on their first member or cleared on their last.
 pub(super) fn log_alarms(before: &[pb::AlarmMember], now: &[pb::AlarmMember]) {
     let news = |old: &[pb::AlarmMember], new: &[pb::AlarmMember], caller, message: &str| {
         let is_old = |alarm: &pb::AlarmMember| old.iter().any(|old| old.alarm == alarm.alarm);

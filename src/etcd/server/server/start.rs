@@ -1,4 +1,4 @@
-//! Putting a member together, running it, taking it apart.
+//! A member's startup and shutdown.
 
 use std::{
     sync::{Arc, OnceLock, mpsc as blocking},
@@ -30,14 +30,14 @@ use crate::raft::{
 };
 use crate::token::Tokens;
 
-/// Events that may wait for the raft loop.
+/// Capacity of the raft loop's event queue.
 const INBOX: usize = 4096;
-/// `maxSizePerMsg`: what one append carries at most.
+/// `maxSizePerMsg`: the maximum size of an append.
 const MAX_SIZE_PER_MESSAGE: u64 = 1 << 20;
-/// `maxInflightMsgs`: appends under way to one follower.
+/// `maxInflightMsgs`: appends in flight to one follower.
 const MAX_IN_FLIGHT: usize = 512;
 
-/// Stops the member if a thread of it panics: the others would wait for it for ever.
+/// A guard that stops the member if its thread panics, so that the others don't hang.
 struct Watched(Server, &'static str);
 
 impl Drop for Watched {
@@ -50,9 +50,9 @@ impl Drop for Watched {
 }
 
 impl Server {
-    /// Starts a member: opens or makes its data directory, starts the transport and the
-    /// raft loop, and begins to publish itself. It answers requests when
-    /// [`Server::ready`] says so. Must be called within a tokio runtime.
+    /// Starts a member: opens or creates its data directory, starts the transport and the raft
+    /// loop, and begins to publish itself. It can serve requests once [`Server::ready`] returns.
+    /// Must be called within a tokio runtime.
     pub async fn start(
         mut config: Config,
         network: Arc<dyn Network>,
@@ -275,8 +275,8 @@ impl Server {
         tasks
     }
 
-    /// Lets most of the first election timeout pass as soon as peers are connected
-    /// (`adjustTicks`): those who start together need not wait all of it.
+    /// Fast-forwards most of the first election timeout once peers are connected (`adjustTicks`),
+    /// so that a new cluster elects a leader quickly.
     async fn hasten_election(self) {
         let config = &self.0.config;
         let ticks = config.election_ms / config.heartbeat_ms.max(1);
@@ -305,7 +305,7 @@ impl Server {
         }
     }
 
-    /// Waits for the end and clears up: first the raft loop, then what it fed.
+    /// Waits for shutdown and cleans up: first the raft loop, then the threads it feeds.
     async fn end(
         self,
         raft_loop: tokio::task::JoinHandle<Result<(), EtcdError>>,
@@ -330,7 +330,7 @@ impl Server {
             }
             drop(stop_commits);
             let _ = commit_thread.join();
-            // All is written. Whoever still holds the member must not hold the file.
+            // Everything is written. Release the file even if handles to the member remain.
             let _ = db.close();
         });
         let _ = joined.await;

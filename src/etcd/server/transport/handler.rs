@@ -1,4 +1,4 @@
-//! What peers ask for under `/raft` (`rafthttp/http.go`).
+//! Handlers for the `/raft` endpoints (`rafthttp/http.go`).
 
 use std::{io, sync::Arc};
 
@@ -23,7 +23,7 @@ use crate::{
     version::{MIN_CLUSTER_VERSION, VERSION, major_minor},
 };
 
-/// The most that a posted message may hold, in bytes.
+/// Maximum size of a posted message in bytes.
 const POST_LIMIT: usize = 512 * 1024 * 1024;
 /// Where single messages are posted.
 const RAFT: &str = "/raft";
@@ -87,7 +87,7 @@ impl RaftTransport {
         };
         super::received_bytes(message.from).add(length);
         match self.shared.inbox.process(message).await {
-            // Says that the member has the message, which tells the sender of a snapshot that it arrived.
+            // For a snapshot, this also tells the sender that it arrived.
             Ok(()) => answer::status(StatusCode::NO_CONTENT),
             Err(EtcdError::Removed) => removed(),
             Err(error) => {
@@ -107,7 +107,7 @@ impl RaftTransport {
         if request.method() != Method::GET {
             return answer::wrong_method("GET");
         }
-        // A body is not shared between threads, so only what is needed of the request goes on.
+        // Drop the body, because it isn't `Sync`.
         let request = request.map(drop);
         let mut response = match self
             .open_stream(request.uri().path(), request.headers())
@@ -143,10 +143,10 @@ impl RaftTransport {
         }
         let Some(peer) = self.member(id) else {
             if self.shared.cancel.is_cancelled() {
-                // The member is going away; who asks will find out.
+                // The member is shutting down.
                 return Err(answer::status(StatusCode::SERVICE_UNAVAILABLE));
             }
-            // Either it is of another cluster, or this member lags behind and will learn of it.
+            // The sender is from another cluster, or this member hasn't learnt of it yet.
             if let Some(urls) = peer_urls(headers) {
                 self.add_remote(id, urls);
             }
@@ -299,7 +299,7 @@ impl RaftTransport {
         }
     }
 
-    /// Members of other clusters, and of versions that can't work together, are refused.
+    /// Rejects members of other clusters and incompatible versions.
     #[allow(clippy::result_large_err)]
     fn check(&self, headers: &HeaderMap) -> Result<(), Response> {
         let version = |name| {
@@ -372,7 +372,7 @@ impl RaftTransport {
         Err(answer::error(StatusCode::PRECONDITION_FAILED, refusal))
     }
 
-    /// Remembers where a sender is, so that it can be answered before the log names it.
+    /// Records the sender's URLs, so that we can reply before it appears in the membership.
     fn learn_sender(&self, headers: &HeaderMap) {
         if let (Ok(id), Some(urls)) = (
             u64::from_str_radix(text(headers, "X-Server-From"), 16),
@@ -395,7 +395,7 @@ fn peer_urls(headers: &HeaderMap) -> Option<Vec<String>> {
     (!urls.is_empty()).then(|| urls.split(',').map(str::to_owned).collect())
 }
 
-/// The answer to a member that was removed.
+/// The response to a member that was removed.
 fn removed() -> Response {
     let body = "{\"message\":\"cannot process message from removed member\"}\n";
     let mut response = answer::ok("application/json", body);
@@ -411,8 +411,7 @@ fn probing() -> Response {
     )
 }
 
-/// Writes the rest of a body to a file; the disk works on a thread of its own.
-/// `stall` is how long the sender may say nothing.
+/// Streams the rest of a body to a file on a blocking thread. `stall` is the read timeout.
 async fn save(
     mut file: Box<dyn IncomingSnapshot>,
     reader: &mut (impl tokio::io::AsyncRead + Unpin),
@@ -422,7 +421,7 @@ async fn save(
     let writer = tokio::task::spawn_blocking(move || {
         let mut whole = false;
         while let Some(piece) = queue.blocking_recv() {
-            // An empty piece says that the body ended as it should.
+            // An empty chunk marks a clean end of the body.
             whole = piece.is_empty();
             file.write(piece.chunk())?;
         }

@@ -1,4 +1,4 @@
-//! Single posts to a peer: the fallback for messages while no stream is open
+//! Individual POST requests to a peer: the fallback for messages while no stream is open
 //! (`rafthttp/pipeline.go`), and snapshots (`rafthttp/snapshot_sender.go`).
 
 use std::{io, sync::Arc, time::Duration};
@@ -22,18 +22,18 @@ use super::{
 };
 use crate::{metrics, server::SnapshotSource};
 
-/// Posts under way at once.
+/// Maximum number of concurrent requests.
 const CONNECTIONS: usize = 4;
-/// Messages that may wait.
+/// Capacity of the message queue.
 const BUFFER: usize = 64;
 /// How long a post may take; a proposal may have to wait for a leader.
 const POST_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long a peer may leave the next piece of a snapshot untouched.
+/// How long to wait for a peer to accept the next snapshot chunk.
 const SNAPSHOT_STALL: Duration = Duration::from_secs(30);
-/// Size of those pieces, in bytes.
+/// Snapshot chunk size in bytes.
 const SNAPSHOT_PIECE: usize = 64 * 1024;
 
-/// What both ways of posting need of a peer.
+/// The peer state shared by the pipeline and the snapshot sender.
 #[derive(Clone)]
 pub(super) struct Target {
     pub(super) shared: Arc<Shared>,
@@ -82,7 +82,7 @@ impl Pipeline {
         Self { messages }
     }
 
-    /// Queues a message; gives it back if there is no room.
+    /// Queues a message; returns it back if there is no room.
     pub(super) fn send(&self, message: Message) -> Option<Message> {
         match self.messages.try_send(message) {
             Ok(()) => None,
@@ -194,7 +194,7 @@ impl Target {
         }
     }
 
-    /// Posts a snapshot message and the db file behind it, then reports how it went.
+    /// Posts a snapshot message followed by the db file, and reports the result.
     pub(super) async fn send_snapshot(self, message: Message, db: Box<dyn SnapshotSource>) {
         let to = format!("{:x}", self.id);
         let index = message.snapshot.metadata.index;
@@ -227,7 +227,7 @@ impl Target {
                 .write_to(&mut pieces)
                 .and_then(|_| io::Write::flush(&mut pieces));
             if let Err(error) = written {
-                // Makes the post fail rather than end early; nobody may be there to hear it.
+                // Fail the request rather than truncate it. The receiver may already be gone.
                 let _ = pieces.sender.blocking_send(Err(error));
             }
         });
@@ -286,7 +286,7 @@ impl Target {
     }
 }
 
-/// Cuts what is written into pieces and waits until the connection takes them.
+/// Splits the output into chunks, blocking until the connection accepts them.
 struct Pieces {
     sender: mpsc::Sender<Result<Bytes, io::Error>>,
     runtime: tokio::runtime::Handle,

@@ -1,4 +1,4 @@
-//! The template's evaluation (`jsonpath.go` of the reference).
+//! JSONPath evaluation (client-go's `jsonpath.go`).
 
 use super::JsonPathError;
 use super::parse::{Node, Param};
@@ -75,8 +75,8 @@ impl Walker {
                         .collect();
                     let over = self.list(vec![Cow::Borrowed(value)], &steps)?;
                     self.range(nodes, at + 1, over, out)?;
-                    // As the reference does: what follows a range without an end is
-                    // evaluated once more, outside of it.
+                    // Like the reference, what follows a range without an end is evaluated once
+                    // more, outside of it.
                     at = at.max(self.last_end.get());
                 }
                 Some(other) => return fail(format!("unrecognized identifier {other}")),
@@ -229,7 +229,7 @@ fn children(value: Cow<'_, Value>) -> Vec<Cow<'_, Value>> {
     }
 }
 
-/// Every collection that has something in it, parents before children.
+/// Collects all non-empty collections, parents first.
 fn descend<'v>(input: Found<'v>, out: &mut Found<'v>) {
     for value in input {
         let inner = children(value.clone());

@@ -14,7 +14,7 @@ mod tests;
 use serde_json::Value;
 use thiserror::Error;
 
-/// A template that does not parse or cannot be evaluated, in Google's words.
+/// A template that does not parse or cannot be evaluated, with Google's wording.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("{0}")]
 pub struct JsonPathError(pub(crate) String);
@@ -30,7 +30,7 @@ impl JsonPath {
     /// Parses a template such as `{.items[*].metadata.name}`.
     ///
     /// # Errors
-    /// The template does not follow the dialect.
+    /// The template has a syntax error.
     pub fn parse(template: &str) -> Result<Self, JsonPathError> {
         Ok(Self {
             nodes: parse::parse(template)?,
@@ -96,8 +96,8 @@ pub fn to_text(value: &Value) -> String {
     }
 }
 
-/// Brings the short forms that `--sort-by`, `custom-columns` and `wait` accept
-/// (`metadata.name`, `.metadata.name`, `{metadata.name}`) into braces.
+/// Wraps the short forms that `--sort-by`, `custom-columns` and `wait` accept (`metadata.name`,
+/// `.metadata.name`, `{metadata.name}`) in braces.
 ///
 /// # Errors
 /// The text is neither an expression nor one in braces.

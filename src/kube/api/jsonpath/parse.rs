@@ -1,4 +1,4 @@
-//! The template's grammar (`parser.go` of the reference).
+//! The JSONPath parser (client-go's `parser.go`).
 
 use super::JsonPathError;
 
@@ -21,7 +21,7 @@ pub(super) enum Node {
         operator: String,
         right: Vec<Node>,
     },
-    /// What stands between braces.
+    /// The contents of a pair of braces.
     List(Vec<Node>),
 }
 

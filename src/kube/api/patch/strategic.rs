@@ -1,4 +1,4 @@
-//! Strategic merge patches: lists of objects merge by a key of theirs, and `$` words say what
+//! Strategic merge patches: lists of objects are merged by key, and `$` directives express what
 //! plain JSON can't.
 //!
 //! Source: apimachinery `util/strategicpatch` (0.37).
@@ -33,7 +33,7 @@ pub(super) fn merge(
         Some(other) => return Err(unknown(other, &Value::Object(patch.clone()))),
     }
     retain(&mut original, patch)?;
-    // Lists whose order is told come first, so that deletions find what was added.
+    // Handle lists with an explicit order first, so that deletions see the added items.
     for (key, order) in patch {
         let Some(field) = key.strip_prefix(ORDER) else {
             continue;
@@ -70,7 +70,7 @@ fn unknown(directive: &Value, patch: &Value) -> PatchError {
     PatchError::Unmergeable(format!("unknown patch type: {directive} in map: {patch}"))
 }
 
-/// `$retainKeys`: the object keeps only these, and the patch may bring no others.
+/// Applies `$retainKeys`: other keys are removed, and the patch may not set them.
 fn retain(original: &mut Fields, patch: &Fields) -> Result<(), PatchError> {
     let Some(kept) = patch.get(RETAIN) else {
         return Ok(());
@@ -88,7 +88,7 @@ fn retain(original: &mut Fields, patch: &Fields) -> Result<(), PatchError> {
     Ok(())
 }
 
-/// The new value of a field; nothing if all there is is a directive.
+/// A field's merged value; `None` if the patch only has a directive.
 fn field(
     before: Option<Value>,
     value: &Value,
@@ -118,7 +118,7 @@ fn inner(kind: Option<&Type>) -> Option<std::sync::Arc<Struct>> {
     }
 }
 
-/// A value that nothing was there for: without directives and, if told, without nulls.
+/// Strips directives, and optionally nulls, from a value that has nothing to merge with.
 fn plain(value: &Value, drop_nulls: bool) -> Option<Value> {
     match value {
         Value::Object(fields) if fields.contains_key(DIRECTIVE) => None,
@@ -256,7 +256,7 @@ fn ordered(
     ))))
 }
 
-/// Refuses a patch whose items are not all in its own order, or in another one.
+/// Rejects a patch whose items are missing from, or contradict, its `$setElementOrder`.
 fn in_order(items: &[Value], order: &[Value], key: &str) -> Result<(), PatchError> {
     let mut left = order.iter();
     let mut kept = items.iter().filter(|item| item.get(DIRECTIVE).is_none());
@@ -271,7 +271,7 @@ fn in_order(items: &[Value], order: &[Value], key: &str) -> Result<(), PatchErro
     )))
 }
 
-/// What an item of a list is known by.
+/// A list item's merge key value.
 fn identity<'a>(item: &'a Value, key: &str) -> &'a Value {
     if key.is_empty() {
         item
@@ -280,8 +280,8 @@ fn identity<'a>(item: &'a Value, key: &str) -> &'a Value {
     }
 }
 
-/// Sorts a merged list: what `order` has as it stands there, the rest as on the server, and
-/// both into each other by the places that they have on the server.
+/// Sorts a merged list. Items in `order` follow it, the others keep the server's order, and the two
+/// are interleaved by their positions on the server.
 fn arrange(merged: Vec<Value>, order: &[Value], server: &[Value], key: &str) -> Vec<Value> {
     let place = |list: &[Value], item: &Value| {
         list.iter()

@@ -1,6 +1,6 @@
-//! Schedules such as `*/5 8-18 * * mon`, with the errors of `robfig/cron` v3.
+//! Validation of cron schedules such as `*/5 8-18 * * mon`, with the errors of `robfig/cron` v3.
 
-/// What a place in a schedule may hold.
+/// The allowed values of one schedule field.
 struct Place {
     least: u64,
     most: u64,
@@ -37,7 +37,7 @@ const PLACES: [Place; 5] = [
     },
 ];
 
-/// Why `schedule` is none; nothing if it is one.
+/// Why `schedule` is invalid; `None` if it is valid.
 pub(super) fn problem(schedule: &str) -> Option<String> {
     parse(schedule).err()
 }

@@ -1,5 +1,5 @@
-//! Objects as the reference's server prints them in errors: with the names and the order
-//! of its internal types, and with all that is not set.
+//! Formats objects as the API server does in errors: with the field names and order of its internal
+//! types, including unset fields.
 
 use std::collections::HashMap;
 use std::sync::OnceLock;
@@ -9,10 +9,10 @@ use serde_json::Value;
 use super::unified;
 use crate::object::at;
 
-/// The types, one a line: its name, then its fields as `Name=json:type` (`=json` only if
-/// it is not the name with a small first letter). Types are `s` text, `i` number, `b`
-/// boolean, `q` quantity, `t` time or a name, after `*` if null means none, `[` in a
-/// list, `{` in a map, `?` left out if not set, `+` in the place of its fields.
+/// One type per line: its name, then its fields as `Name=json:type` (`=json` is omitted if it is
+/// just the name with a lower-case first letter). A type is `s` (string), `i` (number), `b`
+/// (boolean), `q` (quantity), `t` (time) or a type name. Prefixes: `*` nullable, `[` list, `{` map,
+/// `?` omitted if unset, `+` inlined.
 const TYPES: &str = include_str!("internal.txt");
 
 struct Member {

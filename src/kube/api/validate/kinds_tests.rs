@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::object::set_default;
 use crate::resources::{Registry, Resource};
 
-/// Manifests with what Kubernetes says of them; the file tells how to read it.
+/// Manifests and Kubernetes' errors for them. The file describes its own format.
 const CASES: &str = include_str!("kinds/cases.txt");
 
 /// What the server makes of a manifest before it checks it.

@@ -65,8 +65,8 @@ fn what_kubernetes_takes_is_taken() {
     }
 }
 
-/// The rows of one file: `base` is valid; with the changes of `set` (to a stored object
-/// with those of `was`) Kubernetes 1.37 says what is in `says`.
+/// Checks the cases in one file. `base` is a valid object, `set` modifies it, `was` modifies the
+/// stored version, and `says` lists the errors from Kubernetes 1.37.
 fn check_rows(file: &str) {
     let documents = go::yaml::parse_documents(file).expect("YAML");
     let base = &documents[0]["base"];
@@ -76,7 +76,7 @@ fn check_rows(file: &str) {
         let new = changed(old.as_ref().unwrap_or(base), &row["set"]);
         let found = errors(&new, old.as_ref());
         let said: Vec<&str> = list(row, "says").iter().filter_map(Value::as_str).collect();
-        // Of what has lines of its own, the table has the first.
+        // For multi-line errors, the table only has the first line.
         let found: Vec<&str> = found
             .iter()
             .filter_map(|text| text.lines().next())

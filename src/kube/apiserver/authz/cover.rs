@@ -1,4 +1,4 @@
-//! Whether rights that somebody holds cover other ones, and which are missing.
+//! Checks whether one set of RBAC rules covers another, and lists the missing permissions.
 //!
 //! Source: component-helpers `auth/rbac/validation`, `pkg/registry/rbac/validation` (1.37).
 
@@ -19,7 +19,7 @@ enum Target {
         resource: String,
         name: Option<String>,
     },
-    /// A path that is no resource.
+    /// A non-resource path.
     Path(String),
 }
 
@@ -34,7 +34,7 @@ fn words<'a>(rule: &'a Value, field: &str) -> impl Iterator<Item = &'a str> + Cl
     list(rule, field).iter().filter_map(Value::as_str)
 }
 
-/// A rule taken apart.
+/// Splits a rule into individual permissions.
 fn rights(rule: &Value) -> Vec<Right> {
     let names: Vec<Option<String>> = match words(rule, "resourceNames").count() {
         0 => vec![None],
@@ -123,7 +123,7 @@ pub fn missing(held: &[Value], wanted: &[Value]) -> Vec<Right> {
     rights
 }
 
-/// Rights as the refusal lists them: a line for each target, sorted.
+/// Formats permissions for the error message: one line per target, sorted.
 pub fn describe(rights: &[Right]) -> String {
     let quoted = |words: &[&str]| {
         let words: Vec<String> = words.iter().map(quote).collect();
@@ -133,7 +133,7 @@ pub fn describe(rights: &[Right]) -> String {
     let mut lines = BTreeSet::new();
     for right in rights {
         match &right.target {
-            // Only those on objects are put together.
+            // Only resource permissions are merged.
             Target::Path(path) => {
                 let (path, verb) = (quoted(&[path]), quoted(&[&right.verb]));
                 lines.insert(format!("{{NonResourceURLs:{path}, Verbs:{verb}}}"));

@@ -1,4 +1,4 @@
-//! POST: a new object.
+//! POST: creates an object.
 
 use component::{now, uuid};
 use http::Response;
@@ -77,7 +77,7 @@ pub fn decode(
     strictness(context, &handled, &unknown)
 }
 
-/// What the unknown fields come to under `fieldValidation`.
+/// Turns unknown fields into warnings or an error, depending on `fieldValidation`.
 pub fn strictness(
     context: &Context,
     handled: &str,
@@ -149,7 +149,7 @@ fn identify(context: &Context, resource: &Resource, object: &mut Value) -> Resul
     Ok(())
 }
 
-/// What a new object's status is, whatever the client sent.
+/// Resets a new object's status, ignoring what the client sent.
 fn reset_status(resource: &Resource, object: &mut Value) {
     if resource.has_subresource("status") && !resource.keeps_initial_status {
         object::remove(object, "status");

@@ -1,6 +1,6 @@
-//! Nobody hands out rights that he does not have himself: who writes Roles and bindings
-//! needs what they allow, or the verbs `escalate` and `bind`; who approves or signs
-//! certificates needs the signer's permission.
+//! Prevents privilege escalation. Writing a role or binding requires the permissions that it
+//! grants, or the `escalate` or `bind` verb. Approving or signing a certificate requires permission
+//! on its signer.
 //!
 //! Source: `pkg/registry/rbac/*/policybased`, `plugin/pkg/admission/certificates` (1.37).
 
@@ -15,8 +15,8 @@ use crate::status::Failure;
 
 const RBAC: &str = "rbac.authorization.k8s.io";
 
-/// Refuses a Role or binding that would give more than its writer has. `old` is the object
-/// before the change; none if it is new.
+/// Refuses a Role or binding that would give more than its writer has. `old` is the object before
+/// the change; `None` if it is new.
 pub async fn check(
     context: &Context,
     resource: &Resource,
@@ -33,7 +33,7 @@ pub async fn check(
     }
 }
 
-/// Whether a change touches only what garbage collection writes, which has no rights to lose.
+/// Whether an update only touches garbage collection fields, which can't escalate privileges.
 fn only_for_collection(old: &Value, new: &Value) -> bool {
     let rest = |object: &Value| {
         let mut object = object.clone();
@@ -72,7 +72,7 @@ async fn role(
     held.cover(context, list(new, "rules"))
         .map_err(|why| refuse(&why))?;
     let gathers = |role: &Value| !list(role, "aggregationRule.clusterRoleSelectors").is_empty();
-    // It can gather anything, so it takes everything.
+    // An aggregation rule can collect any permission, so it requires all of them.
     let everything = [
         json!({"apiGroups": ["*"], "resources": ["*"], "verbs": ["*"]}),
         json!({"nonResourceURLs": ["*"], "verbs": ["*"]}),
@@ -90,7 +90,7 @@ async fn binding(context: &Context, resource: &Resource, new: &Value) -> Result<
     let roles = match kind {
         "Role" => &resources::ROLES,
         "ClusterRole" => &resources::CLUSTER_ROLES,
-        // Validation, which comes next, has better words for it than the reference.
+        // Leave this to validation, whose message is clearer than Kubernetes'.
         _ => return Ok(()),
     };
     let namespace = &context.info.namespace;
@@ -134,7 +134,7 @@ struct Held {
 
 impl Held {
     async fn of(context: &Context, asked: &Resource) -> Result<Held, Failure> {
-        // Rights that were given or taken a moment ago count.
+        // Wait for the caches, so that recent RBAC changes count.
         for resource in [
             &resources::CLUSTER_ROLES,
             &resources::CLUSTER_ROLE_BINDINGS,
@@ -160,7 +160,7 @@ impl Held {
         Ok(Held { rules, missing })
     }
 
-    /// An error that lists what of the rules the user does not have.
+    /// Fails with a list of the permissions in `wanted` that the user lacks.
     fn cover(&self, context: &Context, wanted: &[Value]) -> Result<(), String> {
         let lacking = cover::missing(&self.rules, wanted);
         if lacking.is_empty() {
@@ -182,7 +182,7 @@ impl Held {
     }
 }
 
-/// Refuses to approve or sign a request for a certificate to who may not do so for its signer.
+/// Requires permission on the signer to approve or sign a certificate request.
 pub fn signer(
     context: &Context,
     resource: &Resource,

@@ -30,7 +30,7 @@ pub async fn get(context: &Context, resource: &Resource) -> Answer {
     context.object(resource, 200, &object)
 }
 
-/// Where a paged list goes on.
+/// A continue token for a paginated list.
 struct Continue {
     revision: i64,
     start: String,
@@ -105,7 +105,7 @@ pub async fn list(context: &Context, resource: &Resource) -> Answer {
     Ok(shape(context, resource, &items, meta))
 }
 
-/// The refusal of a revision that this server has not come to.
+/// The error for a resource version that this server hasn't reached.
 pub fn too_large(wanted: i64, current: i64) -> Failure {
     Failure {
         details: json!({"retryAfterSeconds": 1, "causes": [

@@ -1,5 +1,5 @@
-//! What a write asks for beside the object: read from the query or the body, and refused if
-//! it says what nobody knows, lest a misspelt dry run does it in earnest.
+//! Parses and validates the options of write requests. Unknown values are rejected, so that a
+//! misspelt dry run can't make a real change.
 //!
 //! Source: apimachinery `apis/meta/v1/validation` (0.37).
 
@@ -160,7 +160,7 @@ pub fn check_deletion(options: &Value) -> Result<(), Failure> {
     refuse("DeleteOptions", &errors)
 }
 
-/// Whether a deletion is only tried.
+/// Whether a deletion is a dry run.
 pub fn is_dry(options: &Value) -> bool {
     !list(options, "dryRun").is_empty()
 }

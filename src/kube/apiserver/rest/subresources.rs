@@ -111,7 +111,7 @@ pub async fn scale(
     Ok(formatted(200, &scale_of(&changed), context.accept.yaml))
 }
 
-/// POST of `pods/<name>/binding`: the scheduler's word.
+/// POST of `pods/<name>/binding`, which assigns a Pod to a node.
 pub async fn bind(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
     let binding = parse(context, bytes)?;
     let node = text(&binding, "target.name").to_string();
@@ -163,7 +163,7 @@ pub async fn bind(context: &Context, resource: &Resource, bytes: &[u8]) -> Answe
         );
         Ok(new)
     };
-    // The binding sets the Pod's status as well, so it goes past the usual split.
+    // A binding changes both spec and status, so it bypasses the usual separation.
     write_whole(context, resource, &mut make).await?;
     Ok(formatted(201, &status::success(201), context.accept.yaml))
 }

@@ -1,4 +1,4 @@
-//! Watches: a stream of events, one JSON document a line.
+//! Watches: a stream of events, one JSON document per line.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,7 +17,7 @@ use crate::cache::{Cache, Change, Event, Subscription};
 use crate::request::Shape;
 use crate::status::Failure;
 
-/// How often a quiet watch tells how far it has come.
+/// The interval between bookmark events.
 const BOOKMARK_EVERY: Duration = Duration::from_secs(60);
 
 struct Watcher {
@@ -159,7 +159,7 @@ impl Watcher {
         self.emit("ADDED", object).await
     }
 
-    /// Turns a change of the cache into what this watch's selectors make of it.
+    /// Sends a cache event, translated for this watch's selectors.
     async fn event(&mut self, event: &Event) -> bool {
         let key = self.resource.key(
             kube_api::object::namespace(&event.object),

@@ -1,4 +1,4 @@
-//! The certificates that the flags name, kept fresh.
+//! Loads the certificates named by the flags, and reloads them when they change.
 
 use std::path::PathBuf;
 
@@ -22,13 +22,13 @@ fn read((cert, key): &Pair) -> Result<KeyPair, String> {
     tls::load_key_pair(cert, key)
 }
 
-/// The trusted roots in the file that a flag names; none without the flag.
+/// The trusted roots in the file that a flag names; `None` without the flag.
 pub(super) fn roots(flags: &Flags, name: &str) -> Result<Option<Roots>, String> {
     let read = |path: &str| Roots::load(path.as_ref());
     flags.get(name).map(read).transpose()
 }
 
-/// TLS towards a server, with a certificate of our own if the flags name one.
+/// A client TLS configuration, with a certificate if the flags name one.
 pub(super) fn client(
     flags: &Flags,
     roots: Option<Roots>,
@@ -46,7 +46,7 @@ pub(super) fn client(
     })
 }
 
-/// Who verifies clients by the authority that a flag names; none without the flag.
+/// A client certificate verifier for the CA in a flag; `None` if the flag isn't set.
 pub(super) fn clients(flags: &Flags, name: &str) -> Result<Option<Fresh<Roots>>, String> {
     let open = |path: &str| {
         let path = PathBuf::from(path);
@@ -55,7 +55,7 @@ pub(super) fn clients(flags: &Flags, name: &str) -> Result<Option<Fresh<Roots>>,
     flags.get(name).map(open).transpose()
 }
 
-/// TLS of the server itself.
+/// The server's own TLS configuration.
 pub(super) fn server(flags: &Flags) -> Result<Fresh<ServerConfig>, String> {
     let pair = pair(flags, "tls-cert-file", "tls-private-key-file")?
         .ok_or("--tls-cert-file and --tls-private-key-file are required")?;

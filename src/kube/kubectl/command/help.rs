@@ -1,5 +1,4 @@
-//! What `--help` prints, in the shape of Google's: what the command does, examples,
-//! flags, how it is called.
+//! `--help` output in the layout of Google's kubectl: description, examples, flags and usage.
 
 use super::{Action, Command};
 use crate::flags::GLOBAL;
@@ -7,7 +6,7 @@ use crate::wrap::{indent, wrap};
 use go::pflag::{Flag, Kind};
 use std::fmt::Write as _;
 
-/// Texts are broken so that lines are no longer.
+/// The width at which help text is wrapped.
 pub const WIDTH: usize = 96;
 
 const MORE: &str = "Use \"kubectl options\" for a list of global command-line options (applies to all commands).\n";

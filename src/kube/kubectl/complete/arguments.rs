@@ -1,4 +1,4 @@
-//! Arguments of commands: types, `TYPE NAME`, `TYPE/NAME`, Pods, nodes, contexts.
+//! Completion of arguments: types, `TYPE NAME`, `TYPE/NAME`, Pods, nodes, contexts.
 
 use super::values::{containers, entries, objects};
 use crate::command::Arguments;
@@ -6,7 +6,7 @@ use crate::cx::Cx;
 use crate::mapping;
 use go::completion::{Answer, Directive};
 
-/// What has Pods that can be looked into.
+/// Resource types that lead to Pods.
 const WITH_PODS: [&str; 8] = [
     "daemonsets",
     "deployments",
@@ -18,7 +18,7 @@ const WITH_PODS: [&str; 8] = [
     "statefulsets",
 ];
 
-/// What may stand as the next argument of the command, where it begins with `last`.
+/// Completions for the command's next argument, given the prefix `last`.
 pub async fn of(cx: &Cx, arguments: &Arguments, last: &str) -> Answer {
     let words = match (arguments, cx.args()) {
         (Arguments::Files, _) | (Arguments::OneOf(_), [_, ..]) => {
@@ -80,8 +80,8 @@ async fn slashed(cx: &Cx, of: &str, start: &str) -> Vec<String> {
     names.map(|name| format!("{of}/{name}")).collect()
 }
 
-/// Types that can be read, by the names that `api-resources -o name` prints. What stands
-/// before the last comma stays.
+/// Types that can be read, by the names that `api-resources -o name` prints. Everything up to the
+/// last comma is kept as a prefix.
 async fn resource_types(cx: &Cx, last: &str) -> Vec<String> {
     let (before, start) = match last.rfind(',') {
         Some(comma) => last.split_at(comma + 1),

@@ -1,5 +1,5 @@
-//! `kubectl __complete`: the words that may stand where the cursor is, for the scripts
-//! that `kubectl completion` prints.
+//! The hidden `kubectl __complete` command, which supplies candidates to the shell completion
+//! scripts.
 //!
 //! Reference: cobra 1.8 (`completions.go`) and `kubectl/pkg/util/completion` of
 //! Kubernetes 1.32.
@@ -16,10 +16,10 @@ use go::completion::{self, Answer, Candidate, Directive, Request};
 use go::pflag::FlagSet;
 use std::time::Duration;
 
-/// How long the server may take to tell what there is.
+/// Timeout for fetching completions from the server.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// Prints what may stand in the place of the last word.
+/// Prints the completions for the last word.
 ///
 /// # Errors
 /// There is no word at all.
@@ -27,7 +27,7 @@ pub async fn run(words: &[String], described: bool) -> Outcome {
     let Some((last, before)) = words.split_last() else {
         return fail("requires at least 1 arg(s), only received 0");
     };
-    // Who presses a key waits: a server that does not answer has nothing to offer.
+    // The user is waiting, so offer nothing if the server is slow.
     let answer = tokio::time::timeout(PATIENCE, complete(before, last)).await;
     let answer = answer.unwrap_or_else(|_| Answer::of(Vec::new(), Directive::NoFiles));
     answer.write(described, &mut std::io::stdout(), &mut std::io::stderr());

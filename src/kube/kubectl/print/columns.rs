@@ -14,7 +14,7 @@ impl Columns {
     /// `NAME:.metadata.name,NODE:.spec.nodeName`
     ///
     /// # Errors
-    /// Nothing, or something without a colon, or a bad expression.
+    /// The specification is empty, lacks a colon, or has an invalid expression.
     pub fn parse(text: &str) -> Outcome<Self> {
         if text.is_empty() {
             return fail("custom-columns format specified but no custom columns given");
@@ -37,7 +37,7 @@ impl Columns {
         Ok(Self { columns })
     }
 
-    /// A line of headers above a line of expressions, both separated by blanks.
+    /// A line of headers above a line of expressions, both separated by spaces.
     ///
     /// # Errors
     /// The lines are missing or do not match.

@@ -154,7 +154,7 @@ impl Format {
     pub fn render(&self, cx: &Cx, object: &Value) -> Outcome<String> {
         Ok(match self {
             Self::Plain | Self::Wide => String::new(),
-            // What kubectl makes itself, or takes apart, it has as Go's structures.
+            // Objects that kubectl generates or decodes are typed, so they print in struct order.
             Self::Json
                 if matches!(cx.command, "run" | "expose" | "autoscale")
                     || cx.command.starts_with("create ")
@@ -178,7 +178,7 @@ impl Format {
                 match template.render(object, lenient, &mut out) {
                     Ok(()) => out,
                     Err(e) => {
-                        // As Google's: what helps goes where the result would have gone.
+                        // Like Google's kubectl, print the debugging help to standard output.
                         crate::cx::put(&format!(
                             "{out}Error executing template: {e}. Printing more information for debugging the template:\n\ttemplate was:\n\t\t{text}\n\traw data was:\n\t\t{}\n\tobject given to template engine was:\n\t\t{}\n\n",
                             go::json::compact(object),
@@ -205,7 +205,7 @@ impl Format {
         })
     }
 
-    /// The object without the bookkeeping that nobody asked to see.
+    /// The object without its managed fields, unless they were requested.
     fn shown(&self, cx: &Cx, object: &Value) -> Value {
         let mut object = object.clone();
         if !(cx.flags.has("show-managed-fields") && cx.bool("show-managed-fields")) {
@@ -254,7 +254,7 @@ pub struct Results<'a> {
 }
 
 impl<'a> Results<'a> {
-    /// By the command's `-o` and `--dry-run`.
+    /// Creates a printer from `-o` and `--dry-run`.
     ///
     /// # Errors
     /// As [`Format::from_flags`].
@@ -262,7 +262,7 @@ impl<'a> Results<'a> {
         let format = Format::from_flags(cx, false)?;
         let suffix = match dry_run(cx)? {
             DryRun::None => "",
-            // Google's forgets it here.
+            // Google's kubectl omits the suffix for these commands.
             _ if matches!(cx.command, "patch" | "taint") => "",
             DryRun::Client => " (dry run)",
             DryRun::Server => " (server dry run)",
@@ -275,7 +275,7 @@ impl<'a> Results<'a> {
         })
     }
 
-    /// Says what happened to an object.
+    /// Prints what happened to an object.
     ///
     /// # Errors
     /// A template cannot be evaluated, or standard output be written.
@@ -285,7 +285,7 @@ impl<'a> Results<'a> {
         match &self.format {
             Format::Plain => {
                 let name = match kube_api::object::text(object, "kind") {
-                    // A part such as `scale` is a kind of its own.
+                    // A subresource such as `scale` is a kind of its own.
                     kind if !kind.is_empty() && kind != res.kind => names(object),
                     _ => crate::mapping::display(res, kube_api::object::name(object)),
                 };
@@ -319,18 +319,18 @@ impl Results<'_> {
     }
 }
 
-/// How much of a change is pretended.
+/// The `--dry-run` mode.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DryRun {
-    /// Nothing.
+    /// Make the change.
     None,
     /// Nothing is sent.
     Client,
-    /// The server pretends.
+    /// The server validates the change without storing it.
     Server,
 }
 
-/// Says once how `--dry-run` is written today.
+/// Warns once about a deprecated form of `--dry-run`.
 fn deprecated(place: &str, what: &str, better: &str) {
     static SAID: Once = Once::new();
     SAID.call_once(|| {
@@ -349,7 +349,7 @@ fn deprecated(place: &str, what: &str, better: &str) {
 /// The value of `--dry-run`.
 ///
 /// # Errors
-/// Any other word.
+/// The value is invalid.
 pub fn dry_run(cx: &Cx) -> Outcome<DryRun> {
     if !cx.flags.has("dry-run") {
         return Ok(DryRun::None);

@@ -6,11 +6,10 @@ use kube_api::quantity::Quantity;
 use serde_json::Value;
 use std::cmp::Ordering;
 
-/// Sorts things that have an object each by an expression's first result; those
-/// without one come first.
+/// Sorts items by an expression's first result on their objects. Items without a result come first.
 ///
 /// # Errors
-/// A bad expression, or one that no object has.
+/// The expression is invalid, or matches no object.
 pub fn sort_by<T>(things: &mut [T], expression: &str, object: impl Fn(&T) -> &Value) -> Outcome {
     let path = JsonPath::parse(&relaxed(expression)?)?.allow_missing_keys(true);
     let mut keys: Vec<(usize, Option<Value>)> = Vec::with_capacity(things.len());
@@ -63,7 +62,7 @@ fn compare(a: &Value, b: &Value) -> Ordering {
     }
 }
 
-/// Text in which runs of digits count as numbers.
+/// Compares strings, treating runs of digits as numbers.
 fn natural(a: &str, b: &str) -> Ordering {
     let (mut a, mut b) = (a.as_bytes(), b.as_bytes());
     while let (Some(&x), Some(&y)) = (a.first(), b.first()) {

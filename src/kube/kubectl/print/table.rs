@@ -1,16 +1,16 @@
-//! Tables that the server made (`meta.k8s.io/v1` `Table`).
+//! Prints server-side tables (`meta.k8s.io/v1` `Table`).
 //!
 //! Reference: `cli-runtime/pkg/printers/tableprinter.go` of Kubernetes 1.32.
 
 use kube_api::object::{list, text};
 use serde_json::Value;
 
-/// What goes around the server's own columns.
+/// Options for printing a table.
 #[derive(Debug, Clone, Default)]
 pub struct Options {
     /// Columns of lower priority too.
     pub wide: bool,
-    /// No line of headers.
+    /// Omit the header row.
     pub no_headers: bool,
     /// A NAMESPACE column in front.
     pub with_namespace: bool,
@@ -109,8 +109,7 @@ fn line(columns: &[Value], shown: &[usize], row: &Value, options: &Options, even
     cells.join("\t")
 }
 
-/// A cell on one line: what follows a line break is cut, control characters are
-/// made harmless.
+/// A cell's text, truncated at the first line break and with control characters escaped.
 fn cell_text(value: &Value) -> String {
     let text = go::fmt::verb_v(value);
     let text = match text.find(['\n', '\r', '\u{c}']) {

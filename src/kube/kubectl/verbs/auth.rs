@@ -68,7 +68,7 @@ pub static WHOAMI: Command = Command {
 /// Runs `auth can-i`.
 ///
 /// # Errors
-/// The command line's, the server's; exit status 1 without words for "no".
+/// The arguments are invalid or a request fails. "no" is a silent exit with status 1.
 async fn can_i(cx: &Cx) -> Outcome {
     if cx.bool("list") {
         return rules(cx).await;
@@ -84,7 +84,7 @@ async fn can_i(cx: &Cx) -> Outcome {
     decide(cx, verb, what).await
 }
 
-/// What may be asked for without a warning.
+/// The verbs that don't cause a warning.
 const VERBS: &[&str] = &[
     "get",
     "list",
@@ -108,7 +108,7 @@ const URL_VERBS: &[&str] = &[
 ];
 
 async fn decide(cx: &Cx, verb: &str, what: &str) -> Outcome {
-    // Who can't be asked as is told so before anything else.
+    // Report invalid impersonation flags first.
     cx.client()?;
     let known = match what.starts_with('/') {
         true => URL_VERBS.contains(&verb),
@@ -211,7 +211,7 @@ async fn rules(cx: &Cx) -> Outcome {
         )
         .await?;
     let mut rows = rule_rows(&answer);
-    // As Go prints a rule, which is what Google's sorts by.
+    // As Go prints a rule, which is what Google's kubectl sorts by.
     rows.sort_by_cached_key(|row| {
         format!(
             "[{}],[{}],[{}],[{}],[{}]",
@@ -253,7 +253,7 @@ struct Row {
     verbs: Vec<String>,
 }
 
-/// The rules taken apart; those of the same resource become one.
+/// Splits rules into rows and merges those for the same resource.
 fn rule_rows(answer: &Value) -> Vec<Row> {
     let strings = |rule: &Value, field: &str| -> Vec<String> {
         let values = list(rule, field).iter().filter_map(Value::as_str);
@@ -306,7 +306,7 @@ fn rule_rows(answer: &Value) -> Vec<Row> {
 /// Runs `auth whoami`.
 ///
 /// # Errors
-/// The server's.
+/// A request fails.
 async fn whoami(cx: &Cx) -> Outcome {
     let review = json!({"apiVersion": "authentication.k8s.io/v1", "kind": "SelfSubjectReview", "metadata": {"creationTimestamp": null}});
     let mut answer = cx

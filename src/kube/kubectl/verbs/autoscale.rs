@@ -38,7 +38,7 @@ pub static AUTOSCALE: Command = Command {
 /// Runs `kubectl autoscale`.
 ///
 /// # Errors
-/// The command line's, the server's.
+/// The arguments are invalid or a request fails.
 async fn autoscale(cx: &Cx) -> Outcome {
     let (most, least) = (cx.flags.int("max"), cx.flags.int("min"));
     if most < 1 {

@@ -60,7 +60,7 @@ pub static DENY: Command = Command {
 /// Runs `certificate approve` and `certificate deny`.
 ///
 /// # Errors
-/// The command line's, the server's.
+/// The arguments are invalid or a request fails.
 async fn certificate(cx: &Cx) -> Outcome {
     let approve = cx.command == "certificate approve";
     let names: Vec<String> = if cx.args().is_empty() {

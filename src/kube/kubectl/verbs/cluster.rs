@@ -77,7 +77,7 @@ pub static OPTIONS: Command = Command {
 /// Runs `api-resources`.
 ///
 /// # Errors
-/// The command line's, the server's.
+/// The arguments are invalid or a request fails.
 async fn api_resources(cx: &Cx) -> Outcome {
     let output = cx.text("output");
     if !matches!(output, "" | "wide" | "name") {
@@ -144,7 +144,7 @@ async fn api_resources(cx: &Cx) -> Outcome {
 /// Runs `api-versions`.
 ///
 /// # Errors
-/// The server's.
+/// A request fails.
 async fn api_versions(cx: &Cx) -> Outcome {
     let words = "couldn't get available api versions from server:";
     let known = discovery::ask(cx, 1).await;
@@ -172,7 +172,7 @@ const MORE_HELP: &str =
 /// Runs `cluster-info`.
 ///
 /// # Errors
-/// The server's.
+/// A request fails.
 async fn cluster_info(cx: &Cx) -> Outcome {
     if cx.args().first().is_some_and(|a| a == "dump") {
         return fail(

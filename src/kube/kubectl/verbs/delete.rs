@@ -42,11 +42,11 @@ pub static DELETE: Command = Command {
 /// How objects are deleted.
 #[derive(Debug, Clone)]
 pub struct Options {
-    /// Seconds of grace; the server's default when negative.
+    /// The grace period in seconds; the server's default when negative.
     pub grace: i64,
     /// `Background`, `Foreground` or `Orphan`.
     pub cascade: &'static str,
-    /// Pretend.
+    /// The dry-run mode.
     pub dry_run: DryRun,
 }
 
@@ -70,7 +70,7 @@ impl Options {
 /// The value of `--cascade`.
 ///
 /// # Errors
-/// Any other word.
+/// The value is invalid.
 pub fn cascade(cx: &Cx) -> Outcome<&'static str> {
     match cx.text("cascade") {
         "background" => Ok("Background"),
@@ -97,7 +97,7 @@ pub fn cascade(cx: &Cx) -> Outcome<&'static str> {
 /// Runs `kubectl delete`.
 ///
 /// # Errors
-/// The command line's, the server's.
+/// The arguments are invalid or a request fails.
 async fn run(cx: &Cx) -> Outcome {
     if !cx.text("raw").is_empty() {
         let body = cx
@@ -151,12 +151,12 @@ async fn run(cx: &Cx) -> Outcome {
     if cx.bool("wait") && options.dry_run == DryRun::None && errors.is_empty() {
         let limit = match cx.flags.duration("timeout") {
             Some(limit) if !limit.is_zero() => limit,
-            // Google's waits a week.
+            // Google's kubectl waits a week.
             _ => Duration::from_secs(7 * 24 * 3600),
         };
         for (item, uid) in &deleted {
             if let Err(e) = until::gone(cx, item, uid, limit).await {
-                // Whoever may delete but not look has nothing to wait for.
+                // A user who may delete but not read can't wait for the deletion.
                 if !matches!(e.reason(), "Forbidden" | "MethodNotAllowed") {
                     errors.push(e);
                 }
@@ -190,7 +190,7 @@ fn options(cx: &Cx) -> Outcome<Options> {
     })
 }
 
-/// Deletes and returns the object's UID as far as the server told it.
+/// Deletes an object and returns its UID, if the server reports it.
 pub async fn delete_one(cx: &Cx, item: &Item, options: &Options) -> Outcome<String> {
     if options.dry_run == DryRun::Client {
         cx.client()?.get(&item.path()).await?;

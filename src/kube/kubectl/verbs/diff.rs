@@ -35,7 +35,7 @@ pub static DIFF: Command = Command {
 /// failures.
 ///
 /// # Errors
-/// The command line's, the server's, the comparing program's status.
+/// The arguments are invalid, a request fails, or the diff program exits non-zero.
 pub async fn run(cx: &Cx) -> Outcome {
     if !cx.flags.given("filename") && !cx.flags.given("kustomize") {
         return fail("must specify one of -f and -k");

@@ -1,4 +1,4 @@
-//! `kubectl drain`: which Pods of a node go, and how they go, all side by side.
+//! `kubectl drain`: selects a node's Pods and evicts them in parallel.
 //!
 //! Reference: `kubectl/pkg/drain` of Kubernetes 1.32.
 
@@ -24,7 +24,7 @@ enum Fate {
 
 const DAEMON: &str = "DaemonSet-managed Pods (use --ignore-daemonsets to ignore)";
 const LOCAL: &str = "Pods with local storage (use --delete-emptydir-data to override)";
-/// Google's says "cannot delete" twice of these.
+/// Google's kubectl says "cannot delete" twice of these.
 const BARE: &str = "cannot delete Pods that declare no controller (use --force to override)";
 
 fn fate(cx: &Cx, pod: &Value) -> Fate {
@@ -67,7 +67,7 @@ struct Plan {
     warnings: Vec<(String, Vec<String>)>,
 }
 
-/// Adds the Pod to those of which the same is said.
+/// Groups the Pod with others that have the same message.
 fn note(said: &mut Vec<(String, Vec<String>)>, why: &str, pod: &Value) {
     let id = format!("{}/{}", namespace(pod), name(pod));
     match said.iter_mut().find(|(known, _)| known == why) {
@@ -102,10 +102,10 @@ async fn plan(cx: &Cx, node: &Item) -> Outcome<Plan> {
     Ok(plan)
 }
 
-/// Empties one node.
+/// Drains one node.
 ///
 /// # Errors
-/// Pods that may not go, or did not in time.
+/// Some Pods can't be evicted, or didn't terminate in time.
 pub async fn node(cx: &Cx, node: &Item, dry_run: DryRun) -> Outcome {
     let plan = plan(cx, node).await?;
     let refused = plan.refused.iter().map(|(why, pods)| {
@@ -140,7 +140,7 @@ pub async fn node(cx: &Cx, node: &Item, dry_run: DryRun) -> Outcome {
     Err(e)
 }
 
-/// When the patience of the whole command ends.
+/// The deadline for the whole command.
 struct Limit {
     end: Instant,
     shown: String,
@@ -164,10 +164,10 @@ impl Limit {
     }
 }
 
-/// How long a Pod that a disruption budget protects is left alone.
+/// Delay before retrying an eviction that a disruption budget blocked.
 const PAUSE: Duration = Duration::from_secs(5);
 
-/// Sends one Pod away and waits until it is gone.
+/// Evicts or deletes one Pod and waits until it is gone.
 async fn one(cx: &Cx, pod: &Value, dry_run: DryRun, limit: &Limit) -> Outcome {
     let (space, pod_name) = (namespace(pod), name(pod));
     let direct = cx.bool("disable-eviction");
@@ -186,7 +186,7 @@ async fn one(cx: &Cx, pod: &Value, dry_run: DryRun, limit: &Limit) -> Outcome {
         match send_away(cx, pod, dry_run).await {
             Ok(()) => break,
             Err(e) if e.is_not_found() => return Ok(()),
-            // A disruption budget says: not now.
+            // Blocked by a disruption budget.
             Err(e) if e.reason() == "TooManyRequests" => {
                 eprintln!(
                     "error when evicting pods/\"{pod_name}\" -n \"{space}\" (will retry after 5s): {e}"

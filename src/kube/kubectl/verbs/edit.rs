@@ -43,7 +43,7 @@ const HEAD: &str = "# Please edit the object below. Lines beginning with a '#' w
 /// Runs `kubectl edit`.
 ///
 /// # Errors
-/// The command line's, the server's, the editor's.
+/// The arguments are invalid, a request fails, or the editor fails.
 async fn run(cx: &Cx) -> Outcome {
     let results = Results::new(cx)?;
     let items = chosen(cx).await?;
@@ -59,7 +59,7 @@ async fn run(cx: &Cx) -> Outcome {
 /// What is to be edited; a type alone means all of its objects.
 ///
 /// # Errors
-/// The command line's, the server's.
+/// The arguments are invalid or a request fails.
 pub async fn chosen(cx: &Cx) -> Outcome<Vec<Item>> {
     if let [kind] = cx.args()
         && !kind.contains('/')
@@ -83,7 +83,7 @@ pub fn uncommented(text: &str) -> String {
         .collect()
 }
 
-/// The object as it stands in the editor: without bookkeeping.
+/// The object as shown in the editor, without managed fields.
 fn shown(item: &Item) -> Value {
     let mut object = item.object.clone();
     if let Some(metadata) = object["metadata"].as_object_mut() {
@@ -147,8 +147,7 @@ async fn one(cx: &Cx, item: &Item, results: &Results<'_>) -> Outcome {
                 );
                 return Err(Error::Exit(1));
             }
-            // What the server cannot even read, or somebody else changed
-            // meanwhile: the file is kept.
+            // On a decoding error or a conflict, keep the file.
             Err(Error::Status(status)) if text(&status, "reason") != "Invalid" => {
                 eprintln!(
                     "error: {} \"{}\" could not be patched: {}",
@@ -235,7 +234,7 @@ async fn save(cx: &Cx, item: &Item, original: &Value, edited: &str) -> Outcome<O
     if patch == json!({}) {
         return Ok(None);
     }
-    // A race with somebody else's change shows in the version.
+    // Include the resource version, to detect concurrent changes.
     if let Some(metadata) = patch.get_mut("metadata").and_then(Value::as_object_mut) {
         metadata.remove("managedFields");
     }
@@ -283,7 +282,7 @@ pub fn open_editor(content: &str, as_json: bool) -> Outcome<(String, PathBuf)> {
         .iter()
         .find_map(|name| std::env::var(name).ok().filter(|v| !v.is_empty()))
         .unwrap_or_else(|| "vi".to_owned());
-    // As Google's: an editor with flags goes through the shell.
+    // As in Google's kubectl: an editor with flags goes through the shell.
     let mut command = if editor.contains([' ', '"', '\'']) {
         let mut shell = std::process::Command::new("sh");
         shell.arg("-c").arg(format!("{editor} \"$1\"")).arg("sh");

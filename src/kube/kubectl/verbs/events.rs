@@ -38,7 +38,7 @@ pub static EVENTS: Command = Command {
 /// Runs `events`.
 ///
 /// # Errors
-/// The command line's, the server's.
+/// The arguments are invalid or a request fails.
 async fn events(cx: &Cx) -> Outcome {
     let everywhere = cx.bool("all-namespaces");
     let namespace = cx.namespace()?;

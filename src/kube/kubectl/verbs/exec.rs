@@ -41,13 +41,13 @@ const STDOUT: u8 = 1;
 const STDERR: u8 = 2;
 const STATUS: u8 = 3;
 const RESIZE: u8 = 4;
-/// Version 5's addition: the channel named in the second byte is at its end.
+/// Added in version 5: closes the channel given in the second byte.
 const CLOSE: u8 = 255;
 
 /// Runs `kubectl exec`.
 ///
 /// # Errors
-/// The command line's, the server's, the command's exit status.
+/// The arguments are invalid, a request fails, or the command exits non-zero.
 async fn run(cx: &Cx) -> Outcome {
     let from_file = cx.flags.given("filename");
     let (target, command) = match (cx.flags.dash, cx.args()) {
@@ -157,7 +157,7 @@ pub fn container(cx: &Cx, pod: &Value) -> Outcome<String> {
 /// Connects and carries the streams until the command has ended.
 ///
 /// # Errors
-/// The server's, the command's exit status.
+/// A request fails, or the command exits with a non-zero status.
 pub async fn stream(cx: &Cx, path: &str, stdin: bool, tty: bool) -> Outcome {
     let (reader, mut writer) = websocket::connect(
         cx.client()?,
@@ -220,8 +220,7 @@ pub async fn stream(cx: &Cx, path: &str, stdin: bool, tty: bool) -> Outcome {
     }
 }
 
-/// Reads frames in a task of its own: half a frame must not be lost when
-/// something else happens first.
+/// Reads frames in a separate task, because reading a frame isn't cancel-safe.
 fn pump(mut reader: websocket::Reader) -> tokio::sync::mpsc::Receiver<Outcome<Frame>> {
     let (sender, receiver) = tokio::sync::mpsc::channel(16);
     tokio::spawn(async move {

@@ -34,7 +34,7 @@ pub static EXPLAIN: Command = Command {
 /// Runs `kubectl explain`.
 ///
 /// # Errors
-/// The command line's, the server's, a field that does not exist.
+/// The arguments are invalid, a request fails, or the field doesn't exist.
 async fn run(cx: &Cx) -> Outcome {
     let [path] = cx.args() else {
         return fail(if cx.args().is_empty() {

@@ -80,7 +80,7 @@ impl Query {
 /// Runs `kubectl get`.
 ///
 /// # Errors
-/// The command line's, the server's.
+/// The arguments are invalid or a request fails.
 async fn run(cx: &Cx) -> Outcome {
     if !cx.text("raw").is_empty() {
         let body = cx
@@ -210,7 +210,7 @@ pub(super) fn options(cx: &Cx, format: &Format, res: &Res, several_kinds: bool) 
     }
 }
 
-/// Whether the server's failure means that nothing is there and that is fine.
+/// Whether this is a NotFound error that should be ignored.
 fn tolerated(cx: &Cx, error: &Error) -> bool {
     error.is_not_found() && cx.bool("ignore-not-found")
 }
@@ -365,7 +365,7 @@ async fn objects(cx: &Cx, queries: &[Query], format: &Format) -> Outcome {
     };
     put(&format.render(cx, &whole)?)?;
     if nothing && matches!(format, Format::Name) {
-        // Names of nothing are nothing, also on standard error.
+        // With no results, `-o name` prints nothing, not even to standard error.
     }
     Error::collect(errors)
 }

@@ -65,7 +65,7 @@ struct Change {
 /// Runs `label` or `annotate`.
 ///
 /// # Errors
-/// The command line's, the server's.
+/// The arguments are invalid or a request fails.
 async fn run(cx: &Cx) -> Outcome {
     let labels = cx.command == "label";
     let (noun, field) = if labels {
@@ -282,7 +282,7 @@ async fn one(
     let happened = match labels {
         false => "annotated",
         true if after == before => "not labeled",
-        // As Google's has it: when the object became shorter.
+        // As in Google's kubectl: when the object became shorter.
         true if !cx.bool("overwrite") && length(&after) < length(&before) => "unlabeled",
         true => "labeled",
     };

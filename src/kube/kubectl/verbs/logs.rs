@@ -57,7 +57,7 @@ struct Source {
 /// Runs `kubectl logs`.
 ///
 /// # Errors
-/// The command line's, the server's.
+/// The arguments are invalid or a request fails.
 async fn run(cx: &Cx) -> Outcome {
     let by_selector = !cx.text("selector").is_empty();
     let (mut container, target) = (cx.text("container").to_owned(), cx.args().first());
@@ -129,7 +129,7 @@ async fn run(cx: &Cx) -> Outcome {
     print(cx, sources).await
 }
 
-/// `logs` says it in words of its own.
+/// `logs` has its own wording for NotFound.
 fn not_found(cx: &Cx, e: Error) -> Error {
     if !e.is_not_found() {
         return e;
@@ -288,7 +288,7 @@ async fn copy(cx: &Cx, source: &Source) -> Outcome {
 /// Follows a Pod's only container to its end.
 ///
 /// # Errors
-/// The server's.
+/// A request fails.
 pub async fn follow(cx: &Cx, namespace: &str, pod: &str) -> Outcome {
     let path = format!("/api/v1/namespaces/{namespace}/pods/{pod}/log?follow=true");
     copy(

@@ -1,4 +1,4 @@
-//! The verbs.
+//! The implementations of kubectl's commands.
 
 mod apply;
 mod attach;

@@ -1,4 +1,4 @@
-//! `kubectl cordon`, `uncordon`, `drain` (how Pods go is in [`super::drain`]), `taint`.
+//! `kubectl cordon`, `uncordon`, `drain` (eviction is in [`super::drain`]), `taint`.
 //!
 //! Reference: `kubectl/pkg/cmd/drain`, `kubectl/pkg/drain`,
 //! `kubectl/pkg/cmd/taint` of Kubernetes 1.32.
@@ -95,7 +95,7 @@ pub static UNCORDON: Command = Command {
 /// Runs `cordon`, `uncordon` or `drain`.
 ///
 /// # Errors
-/// The command line's, the server's, Pods that may not be evicted.
+/// The arguments are invalid, a request fails, or some Pods can't be evicted.
 async fn run(cx: &Cx) -> Outcome {
     let nodes = nodes(cx).await?;
     let dry_run = dry_run(cx)?;
@@ -128,7 +128,7 @@ async fn run(cx: &Cx) -> Outcome {
             eprintln!(" {name}");
         }
     }
-    // As Google's: a line each and nothing before it, even if it is one alone.
+    // Like Google's kubectl, print one unprefixed line per error, even if there is only one.
     match errors.pop() {
         None => Ok(()),
         Some(Error::Many(several)) if errors.is_empty() => Err(Error::Many(several)),
@@ -206,7 +206,7 @@ async fn cordon(cx: &Cx, node: &Item, on: bool, dry_run: DryRun) -> Outcome {
 /// Runs `kubectl taint`.
 ///
 /// # Errors
-/// The command line's, the server's.
+/// The arguments are invalid or a request fails.
 async fn taint(cx: &Cx) -> Outcome {
     let is_taint = |word: &String| word.contains(':') || word.contains('=') || word.ends_with('-');
     let args = cx.args();

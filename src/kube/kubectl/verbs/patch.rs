@@ -38,7 +38,7 @@ pub static PATCH: Command = Command {
 /// Runs `kubectl patch`.
 ///
 /// # Errors
-/// The command line's, the server's.
+/// The arguments are invalid or a request fails.
 async fn run(cx: &Cx) -> Outcome {
     let (inline, file) = (cx.text("patch"), cx.text("patch-file"));
     if inline.is_empty() == file.is_empty() {

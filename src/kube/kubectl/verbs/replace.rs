@@ -38,7 +38,7 @@ pub static REPLACE: Command = Command {
 /// Runs `kubectl replace`.
 ///
 /// # Errors
-/// The command line's, the server's.
+/// The arguments are invalid or a request fails.
 async fn run(cx: &Cx) -> Outcome {
     if !cx.flags.given("filename") && !cx.flags.given("kustomize") {
         return fail("must specify one of -f and -k");

@@ -106,7 +106,7 @@ fn pairs(text: &str, what: &str) -> Outcome<Value> {
     Ok(Value::Object(map))
 }
 
-/// Puts `--overrides` over an object.
+/// Applies `--overrides` to an object.
 fn overridden(cx: &Cx, res: &Res, object: Value) -> Outcome<Value> {
     let text = cx.text("overrides");
     if text.is_empty() {
@@ -125,7 +125,7 @@ fn overridden(cx: &Cx, res: &Res, object: Value) -> Outcome<Value> {
     }
 }
 
-/// Sends (or pretends to send) a generated object.
+/// Creates a generated object, or does a dry run.
 pub(super) async fn make(cx: &Cx, res: &Res, mut object: Value) -> Outcome<Value> {
     let dry_run = dry_run(cx)?;
     record(cx, &mut object);
@@ -206,7 +206,7 @@ fn pod(cx: &Cx, name: &str, words: &[String], restart: &str) -> Outcome<Value> {
 /// Runs `kubectl run`.
 ///
 /// # Errors
-/// The command line's, the server's, the container's exit status.
+/// The arguments are invalid, a request fails, or the container exits non-zero.
 async fn run(cx: &Cx) -> Outcome {
     let Some((name, words)) = cx.args().split_first().filter(|_| cx.flags.dash != Some(0)) else {
         return usage("run", "NAME is required for run");
@@ -257,7 +257,7 @@ async fn run(cx: &Cx) -> Outcome {
     if attached {
         return attach::follow(cx, &source::fetched(pods, created), restart).await;
     }
-    // As Google's: the service is spoken of first.
+    // Like Google's kubectl, report the Service first.
     if cx.bool("expose") {
         let services = &resources::SERVICES;
         let port: i64 = cx.text("port").parse().unwrap_or(0);
@@ -335,7 +335,7 @@ fn exposed(item: &Item) -> Outcome<Exposed> {
 /// Runs `kubectl expose`.
 ///
 /// # Errors
-/// The command line's, the server's.
+/// The arguments are invalid or a request fails.
 async fn expose(cx: &Cx) -> Outcome {
     let results = Results::new(cx)?;
     let (items, errors) = source::resolve(

@@ -38,7 +38,7 @@ pub static SCALE: Command = Command {
 /// Runs `kubectl scale`.
 ///
 /// # Errors
-/// The command line's, the server's, a precondition that does not hold.
+/// The arguments are invalid, a request fails, or a precondition isn't met.
 async fn run(cx: &Cx) -> Outcome {
     let replicas = cx.flags.int("replicas");
     if replicas < 0 {
@@ -112,8 +112,7 @@ async fn one(cx: &Cx, item: &Item, replicas: i64, dry_run: DryRun) -> Outcome<Va
     Ok(item.object.clone())
 }
 
-/// With `--timeout`: waits until as many replicas are there as were asked for, or somebody
-/// asked for others.
+/// With `--timeout`, waits until the replica count is reached or the desired count changes.
 async fn synced(cx: &Cx, item: &Item, replicas: i64) -> Outcome {
     let limit = cx.flags.duration("timeout").unwrap_or_default();
     if limit.is_zero() {

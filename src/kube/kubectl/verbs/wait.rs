@@ -96,7 +96,7 @@ impl Condition {
                 let Some(condition) = found else {
                     return Ok(false);
                 };
-                // A condition that was observed of an older generation says nothing yet.
+                // Ignore a condition that was observed for an older generation.
                 let generation = object["metadata"]["generation"].as_i64();
                 let observed = condition["observedGeneration"]
                     .as_i64()
@@ -140,7 +140,7 @@ impl Condition {
 /// Runs `kubectl wait`.
 ///
 /// # Errors
-/// The command line's, the server's, a time-out.
+/// The arguments are invalid, a request fails, or the wait times out.
 async fn run(cx: &Cx) -> Outcome {
     let conditions: Vec<&str> = cx.flags.list("for");
     let Some(text) = conditions.last() else {
@@ -255,7 +255,7 @@ async fn one(
     });
     match waiting.await {
         Ok(()) => results.print(&item.res, &seen, "condition met"),
-        // The observer's two marks: it vanished, or it never was there.
+        // The observer's two sentinels: the object was deleted, or never existed.
         Err(Error::Message(m)) if m.is_empty() || m == "\0" => Err(not_found(item)),
         Err(Error::Message(m)) if m.starts_with("timed out") => {
             fail(format!("{m} on {}/{}", item.res.plural, item.name))

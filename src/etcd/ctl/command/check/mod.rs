@@ -1,4 +1,4 @@
-//! `etcdctl check …`: load on a cluster, and whether it bears it.
+//! `etcdctl check …`: load tests.
 
 pub mod datascale;
 mod load;
@@ -43,7 +43,7 @@ impl Plan {
         prefix_range(self.prefix.as_bytes())
     }
 
-    /// Nothing that is there already may be deleted at the end.
+    /// Fails if the prefix already has keys, since the cleanup would delete them.
     async fn demand_no_keys(&self, client: &Client, hint: &str) -> Outcome {
         let (key, range_end) = self.range();
         let request = pb::RangeRequest {
@@ -67,7 +67,7 @@ impl Plan {
         Err(Exit::new(code::INVALID_INPUT, text))
     }
 
-    /// Deletes what the check wrote; gives the revision of that.
+    /// Deletes the test keys and returns the resulting revision.
     async fn delete(&self, client: &Client, options: &CallOptions) -> Result<i64, RpcError> {
         let (key, range_end) = self.range();
         let request = pb::DeleteRangeRequest {
@@ -134,8 +134,7 @@ fn size<T: Copy>(typed: &str, sizes: [T; 4]) -> Result<T, Exit> {
     Ok(sizes[at])
 }
 
-/// Many clients of one cluster, each with connections of its own. One of them has
-/// logged in for all.
+/// Creates `count` clients with separate connections and a shared auth token.
 fn clients(config: Config, count: usize) -> Result<Vec<Arc<Client>>, Exit> {
     let first = Client::open(config.clone())?;
     let more = (1..count).map(|_| Client::new(config.clone()));
@@ -149,7 +148,7 @@ fn say(text: String) -> Outcome {
     print::stdout(text.as_bytes())
 }
 
-/// `FAIL: too many errors` and what they were; true when there were any.
+/// Prints `FAIL: too many errors` and the errors, if there were any. Returns true if so.
 fn say_errors(stats: &load::Stats) -> Result<bool, Exit> {
     if stats.errors.is_empty() {
         return Ok(false);

@@ -1,4 +1,4 @@
-//! The bucket `key`: whether it is a history that etcd could have written.
+//! Checks that the `key` bucket holds a valid revision history.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher as _, RandomState};
@@ -16,7 +16,7 @@ struct Last {
     version: i64,
 }
 
-/// Looks at every revision. Keys are remembered by a hash of 64 bits.
+/// Checks every revision. Keys are tracked by a 64-bit hash to save memory.
 pub fn check(
     tx: &bolt::ReadTx,
     place: &str,

@@ -47,7 +47,7 @@ fn start(program: &str, words: &[String], response: &Response) {
     match started {
         Ok(mut child) => {
             std::thread::spawn(move || {
-                // How it ended is its own affair.
+                // The exit status is ignored.
                 let _ = child.wait();
             });
         }

@@ -73,7 +73,7 @@ fn with_urls(method: &'static str, path: String, urls: &[String]) -> Result<Requ
     })
 }
 
-/// What a server says in the place of what it was asked for.
+/// The server's error message.
 pub(super) fn message(answer: &Answer) -> Failure {
     #[derive(Default, Deserialize)]
     #[serde(default)]

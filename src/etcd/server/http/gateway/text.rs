@@ -1,10 +1,10 @@
-//! Reads JSON text into a tree that knows where its parts stand, with the words of Go's
-//! `encoding/json` for what is no JSON: the reference's gateway reads with that first.
+//! A JSON parser that records source positions. Syntax errors match those of Go's `encoding/json`,
+//! which etcd's gateway runs first.
 
-/// Values within values; beyond it the stack would be at risk.
+/// Maximum nesting depth, to protect the stack.
 const MAX_DEPTH: usize = 1000;
 
-/// A value and where it stands in the text.
+/// A value and its position in the source.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Node<'a> {
     pub(super) kind: Kind<'a>,
@@ -16,12 +16,12 @@ pub(super) struct Node<'a> {
 pub(super) enum Kind<'a> {
     Null,
     Bool(bool),
-    /// As it is written.
+    /// The source text.
     Number(&'a str),
-    /// As it is written, with its quotes, and what it means.
+    /// The quoted source text and the decoded value.
     String(&'a str, String),
     List(Vec<Node<'a>>),
-    /// Names and values in the order of the text, the same name perhaps twice.
+    /// Members in source order, possibly with duplicate names.
     Object(Vec<(Node<'a>, Node<'a>)>),
 }
 
@@ -47,10 +47,10 @@ pub(super) fn place(text: &str, offset: usize) -> (usize, usize) {
     (line, before[begin..].chars().count() + 1)
 }
 
-/// The end of the first value of a text, behind blanks; `None` if there are only blanks.
+/// Locates the first value, skipping whitespace; `None` if there is only whitespace.
 ///
 /// # Errors
-/// What is no JSON, in Go's words.
+/// Go's message for the syntax error.
 pub(super) fn first_value(text: &str) -> Result<Option<(usize, usize)>, String> {
     let mut reader = Reader { text, at: 0 };
     reader.blanks();
@@ -65,7 +65,7 @@ pub(super) fn first_value(text: &str) -> Result<Option<(usize, usize)>, String> 
 /// Reads a text that holds one value.
 ///
 /// # Errors
-/// What is no JSON, in Go's words.
+/// Go's message for the syntax error.
 pub(super) fn read(text: &str) -> Result<Node<'_>, String> {
     let mut reader = Reader { text, at: 0 };
     reader.blanks();
@@ -88,7 +88,7 @@ impl<'a> Reader<'a> {
         self.at += rest.len() - left.len();
     }
 
-    /// The character that does not belong here, or the end.
+    /// The error for an unexpected character or end of input.
     fn unexpected<T>(&self, context: &str) -> Result<T, String> {
         Err(match self.peek() {
             None => "unexpected EOF".to_owned(),
@@ -178,7 +178,7 @@ impl<'a> Reader<'a> {
         }
         self.at += 1;
         let raw = &self.text[start..self.at];
-        // Half a surrogate pair is all that can be wrong now; Go puts a sign in its place.
+        // Only an unpaired surrogate can fail here; Go substitutes a replacement character.
         let meaning = serde_json::from_str(raw).unwrap_or_else(|_| "\u{fffd}".to_owned());
         Ok(Kind::String(raw, meaning))
     }

@@ -1,4 +1,4 @@
-//! Forms as Go's `http.Request.ParseForm` reads them.
+//! Form parsing that matches Go's `http.Request.ParseForm`.
 
 use axum::{body::Body, extract::Request};
 use http::{Method, header, request::Parts};
@@ -71,7 +71,7 @@ impl Form {
     }
 }
 
-/// `url.ParseQuery`: what can be read is taken, and the first mistake is told.
+/// Like `url.ParseQuery`: keeps the valid fields and reports the first error.
 fn parse(text: &[u8], fields: &mut Vec<(Vec<u8>, Vec<u8>)>, wrong: &mut Option<String>) {
     for pair in text.split(|byte| *byte == b'&') {
         if pair.contains(&b';') {

@@ -1,4 +1,4 @@
-//! The database of a member: opened, made, or taken over from a leader's snapshot
+//! Opens or creates a member's database, or recovers it from a leader's snapshot
 //! (`etcdserver/backend.go`).
 
 use std::{cell::RefCell, fs, path::Path, sync::Arc, time::Instant};
@@ -20,8 +20,8 @@ pub(crate) struct Backend {
 }
 
 impl Backend {
-    /// Opens the database, made if there is none or an empty file, and defragments it if
-    /// the flags want that (`maybeDefragBackend`).
+    /// Opens the database, creating it if it is missing or empty, and defragments it if the flags
+    /// ask for that (`maybeDefragBackend`).
     pub(super) fn open(config: &Config, paths: &Paths) -> Result<Self, EtcdError> {
         let mut opened = Self::open_as_it_is(config, paths)?;
         let threshold = config.bootstrap_defrag_threshold_bytes;
@@ -87,10 +87,10 @@ impl Backend {
         })
     }
 
-    /// Opens the database of a member that has been running before. One that is behind
-    /// the newest raft snapshot lacks what the log no longer has: either the member died
-    /// between saving the leader's snapshot and taking its database over, which is made
-    /// up for, or the database is not the member's, and then no file is changed.
+    /// Opens the database on restart. If it is older than the latest raft snapshot, the log can't
+    /// bring it up to date. Either the member crashed while installing the leader's snapshot, which
+    /// is completed now, or the database isn't this member's, which fails without changing any
+    /// file.
     pub(super) fn recover(
         config: &Config,
         paths: &Paths,
@@ -113,7 +113,7 @@ impl Backend {
     }
 }
 
-/// Puts the database that came with a raft snapshot in the place of the member's own.
+/// Replaces the member's database with the one received with a raft snapshot.
 fn take_over(paths: &Paths, snapshotter: &Snapshotter, snapshot: u64) -> Result<(), EtcdError> {
     let lost = |error: String| EtcdError::Panic {
         caller: "etcdserver/server.go:518",
@@ -144,7 +144,7 @@ fn take_over(paths: &Paths, snapshotter: &Snapshotter, snapshot: u64) -> Result<
     })
 }
 
-/// The consistent index in a database, which stays as it is; 0 if there is none.
+/// Reads a database's consistent index without modifying it; 0 if there is none.
 fn index_of(path: &Path) -> Result<u64, EtcdError> {
     if fs::metadata(path).is_ok_and(|file| file.len() == 0) || !path.exists() {
         return Ok(0);

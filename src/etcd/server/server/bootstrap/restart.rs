@@ -1,4 +1,4 @@
-//! A member that has been running before: its snapshot, its log, its db.
+//! Restart: recovers a member from its snapshot, log and database.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,7 @@ use super::{
     Backend, Boot, Paths, change_entry, memory_log, storage, wal_options,
 };
 
-/// A member that has been running before.
+/// Recovers a member from an existing data directory.
 pub(super) fn restart(
     config: &Config,
     paths: &Paths,
@@ -82,8 +82,8 @@ pub(super) fn restart(
             "snapshot-index" => snapshot.metadata.index,
             "snapshot-size" => go::humanize::bytes(snapshot.encoded_len() as u64));
     }
-    // What the members are is told by the snapshot and the entries after it, which are
-    // all applied again; the db only takes those that it has not seen.
+    // Membership is rebuilt from the snapshot and all later entries. The database only applies
+    // those above its consistent index.
     let membership = match &snapshot {
         Some(snapshot) => snapshots::membership(snapshot).map_err(storage)?,
         None => mvcc::Membership::default(),
@@ -152,7 +152,7 @@ fn force_alone(
         let index = hard_state.commit + 1 + added.len() as u64;
         added.push(change_entry(hard_state.term, index, kind, id, context));
     };
-    // Itself first: a cluster without any voter can't go on.
+    // Add this member first, since a cluster needs at least one voter.
     if !ids.contains(&own) {
         let member = Member {
             id: own,
@@ -178,7 +178,7 @@ fn force_alone(
     Ok(())
 }
 
-/// While a downgrade is announced, only its target may start (`mustDetectDowngrade`).
+/// During a downgrade, only the target version may start (`mustDetectDowngrade`).
 fn may_start(downgrade: &mvcc::Downgrade) -> Result<(), EtcdError> {
     use crate::server::VERSION;
     let own = crate::server::downgrade::cluster_version(VERSION);

@@ -75,10 +75,10 @@ fn applied(object: &Value) -> Option<Value> {
 /// Runs `kubectl apply view-last-applied`.
 ///
 /// # Errors
-/// The command line's, the server's.
+/// The arguments are invalid or a request fails.
 async fn view(cx: &Cx) -> Outcome {
     if cx.bool("all") {
-        // Google's knows the flag and never takes it.
+        // Google's kubectl has this flag but always rejects it.
         return fail("setting 'all' parameter but found a non empty selector. ");
     }
     let mut found = Vec::new();
@@ -118,7 +118,7 @@ async fn view(cx: &Cx) -> Outcome {
     Ok(())
 }
 
-/// Writes the annotation and nothing else; the object after it.
+/// Patches only the annotation and returns the updated object.
 async fn annotate(cx: &Cx, item: &Item, value: &Value, dry_run: DryRun) -> Outcome<Value> {
     let patch = json!({"metadata": {"annotations": {LAST_APPLIED: go::json::compact(value)}}});
     let manager = if cx.flags.has("field-manager") {
@@ -138,7 +138,7 @@ async fn annotate(cx: &Cx, item: &Item, value: &Value, dry_run: DryRun) -> Outco
 /// Runs `kubectl apply set-last-applied`.
 ///
 /// # Errors
-/// The command line's, the server's, an object without the annotation.
+/// The arguments are invalid, a request fails, or an object lacks the annotation.
 async fn set(cx: &Cx) -> Outcome {
     let results = Results::new(cx)?;
     let dry_run = dry_run(cx)?;
@@ -177,7 +177,7 @@ async fn set(cx: &Cx) -> Outcome {
 /// Runs `kubectl apply edit-last-applied`.
 ///
 /// # Errors
-/// The command line's, the server's, the editor's.
+/// The arguments are invalid, a request fails, or the editor fails.
 async fn edit(cx: &Cx) -> Outcome {
     let results = Results::new(cx)?;
     let mut old: Vec<Value> = chosen(cx)

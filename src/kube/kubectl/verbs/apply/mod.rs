@@ -51,13 +51,13 @@ pub static APPLY: Command = Command {
     ..Command::EMPTY
 };
 
-/// How often a patch that lost a race is computed anew.
+/// Maximum number of attempts when a patch hits a conflict.
 const MOST_TRIES: usize = 5;
 
 /// Runs `kubectl apply`.
 ///
 /// # Errors
-/// The command line's, the server's.
+/// The arguments are invalid or a request fails.
 async fn run(cx: &Cx) -> Outcome {
     if !cx.args().is_empty() {
         return usage(
@@ -114,7 +114,7 @@ async fn run(cx: &Cx) -> Outcome {
     Ok(())
 }
 
-/// Flags that do not go together.
+/// Rejects incompatible flags.
 fn check(cx: &Cx, dry_run: DryRun) -> Outcome {
     let (server_side, force) = (cx.bool("server-side"), cx.bool("force"));
     if cx.bool("force-conflicts") && !server_side {
@@ -169,10 +169,10 @@ async fn server_side(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<(Value, &
     }
 }
 
-/// What an object would be after `apply`, as far as the server pretends.
+/// The object as it would be after `apply`, according to a dry run.
 ///
 /// # Errors
-/// The server's.
+/// A request fails.
 pub async fn preview(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<(Value, &'static str)> {
     client_side(cx, item, dry_run).await
 }
@@ -286,7 +286,7 @@ async fn patch_existing(
         );
     }
     if dry_run == DryRun::Client {
-        // Google's does not even look whether anything would change.
+        // Google's kubectl does not even look whether anything would change.
         return Ok((current.clone(), "configured"));
     }
     let original: Value = serde_json::from_str(last).unwrap_or(Value::Null);
@@ -322,7 +322,7 @@ async fn patch_existing(
     Ok((after, "configured"))
 }
 
-/// `--force`: what cannot be patched is deleted and made anew.
+/// `--force`: what cannot be patched is deleted and recreated.
 async fn replace_by_force(
     cx: &Cx,
     item: &Item,

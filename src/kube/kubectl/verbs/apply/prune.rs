@@ -1,4 +1,4 @@
-//! `kubectl apply --prune`: what earlier files had, and these no longer have.
+//! `kubectl apply --prune`: deletes applied objects that are no longer in the files.
 //!
 //! Reference: `kubectl/pkg/cmd/apply/prune.go`, `kubectl/pkg/util/prune` of Kubernetes 1.32.
 
@@ -15,8 +15,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
-/// The types that are looked at unless `--prune-allowlist` names some: those that live in
-/// namespaces, then the others.
+/// The types pruned without `--prune-allowlist`: namespaced ones, then cluster-scoped ones.
 static USUAL: &[&LazyLock<Res>] = &[
     &resources::CONFIG_MAPS,
     &resources::ENDPOINTS,
@@ -36,10 +35,10 @@ static USUAL: &[&LazyLock<Res>] = &[
     &resources::PERSISTENT_VOLUMES,
 ];
 
-/// Whether the flags say what may be deleted.
+/// Checks that the flags specify what may be pruned.
 ///
 /// # Errors
-/// They do not, or contradict each other.
+/// The flags are missing or contradictory.
 pub(super) fn check(cx: &Cx) -> Outcome {
     if cx.bool("force") {
         return fail("--force cannot be used with --prune");
@@ -57,10 +56,10 @@ pub(super) fn check(cx: &Cx) -> Outcome {
     Ok(())
 }
 
-/// The types of `--prune-allowlist`; none where the usual ones are meant.
+/// The types in `--prune-allowlist`; empty means the defaults.
 ///
 /// # Errors
-/// Words that are no GROUP/VERSION/KIND, types that the server does not have.
+/// An entry isn't GROUP/VERSION/KIND, or the server doesn't have the type.
 pub(super) async fn allowed(cx: &Cx) -> Outcome<Vec<Res>> {
     let mut found = Vec::new();
     for word in cx.flags.list("prune-allowlist") {
@@ -147,7 +146,7 @@ pub(super) async fn prune(
     Ok(())
 }
 
-/// `apps/v1`, and `/v1` for the group without a name.
+/// `apps/v1`, and `/v1` for the core group.
 fn go_version(res: &Res) -> String {
     format!("{}/{}", res.group, res.version)
 }

@@ -1,5 +1,5 @@
-//! Changing kubeconfig files: where an entry lives, and the commands that move whole
-//! entries about.
+//! Editing kubeconfig files: finding an entry's file, and the commands that operate on whole
+//! entries.
 
 use crate::command::{Action, Arguments, Command};
 use crate::cx::{Cx, put, say};
@@ -66,7 +66,7 @@ pub static USE_CONTEXT: Command = Command {
     ..Command::EMPTY
 };
 
-/// The file for what has no place yet: the first that is there, otherwise the last.
+/// The file for new entries: the first that exists, otherwise the last.
 pub(super) fn default_file(config: &Kubeconfig) -> PathBuf {
     let first = config.files.first().map(|(path, _)| path);
     first
@@ -83,8 +83,7 @@ pub(super) fn home(config: &Kubeconfig, section: Section, name: &str) -> PathBuf
         .map_or_else(|| default_file(config), |(path, _)| path.clone())
 }
 
-/// Changes one file, and makes it where it is not there. What changes nothing writes
-/// nothing.
+/// Edits a file, creating it if necessary. Doesn't write if nothing changed.
 pub(super) fn change(path: &Path, edit: impl FnOnce(&mut Value) -> Outcome) -> Outcome {
     let mut value = match std::fs::read_to_string(path) {
         Ok(text) => kubeconfig::parse(&path.to_string_lossy(), &text)?,
@@ -109,7 +108,7 @@ pub(super) fn change(path: &Path, edit: impl FnOnce(&mut Value) -> Outcome) -> O
     write_whole(path, go::yaml::to_string(&value).as_bytes())
 }
 
-/// Puts an entry into its file. Files that it names lie relative to that one, if below it.
+/// Stores an entry in its file. Paths inside that file's directory are made relative.
 pub(super) fn put_entry(
     config: &Kubeconfig,
     section: Section,
@@ -126,7 +125,7 @@ pub(super) fn put_entry(
     })
 }
 
-/// Names files as the kubeconfigs do that have the entries.
+/// Shows paths relative to the kubeconfig that defines each entry.
 pub(super) fn loosen(config: &Kubeconfig, shown: &mut Value) -> Outcome {
     for section in [Section::Clusters, Section::Users] {
         let Some(entries) = shown[section.list()].as_array_mut() else {
@@ -142,7 +141,7 @@ pub(super) fn loosen(config: &Kubeconfig, shown: &mut Value) -> Outcome {
     Ok(())
 }
 
-/// The wrong number of arguments: Google's prints its help, too.
+/// The wrong number of arguments: Google's kubectl prints its help, too.
 pub(super) fn unexpected<T>(cx: &Cx, words: &str) -> Outcome<T> {
     put(&super::help(cx))?;
     fail(format!("{words} args: [{}]", cx.args().join(" ")))

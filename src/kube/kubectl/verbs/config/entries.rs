@@ -132,7 +132,7 @@ fn body(config: &Kubeconfig, section: Section, name: &str) -> Map<String, Value>
         .unwrap_or_default()
 }
 
-/// Text fields that were given; empty ones are taken away.
+/// Sets the string fields that were given, and removes the empty ones.
 fn text_fields(cx: &Cx, body: &mut Map<String, Value>, fields: &[&str]) {
     for field in fields.iter().filter(|field| cx.flags.given(field)) {
         match cx.text(field) {
@@ -142,7 +142,7 @@ fn text_fields(cx: &Cx, body: &mut Map<String, Value>, fields: &[&str]) {
     }
 }
 
-/// `--embed-certs` needs files, and such as can be read.
+/// `--embed-certs` requires readable files.
 fn check_embedded(cx: &Cx, fields: &[&str]) -> Outcome {
     if !cx.bool("embed-certs") {
         return Ok(());
@@ -201,7 +201,7 @@ fn cluster(cx: &Cx, config: &Kubeconfig) -> Outcome {
     }
     text_fields(cx, &mut body, &["server", "tls-server-name", "proxy-url"]);
     body.entry("server").or_insert_with(|| Value::from(""));
-    // As Google's: who does not ask for it again loses it.
+    // As in Google's kubectl, this is reset unless it is given again.
     body.remove("insecure-skip-tls-verify");
     if skip {
         body.remove("certificate-authority");
@@ -281,7 +281,7 @@ fn provider(cx: &Cx, body: &mut Map<String, Value>) -> Outcome {
     Ok(())
 }
 
-/// A program that tells the credentials.
+/// Configures an exec credential plugin.
 fn program(cx: &Cx, body: &mut Map<String, Value>) -> Outcome {
     let modes = ["", "Never", "IfAvailable", "Always"];
     if !modes.contains(&cx.text("exec-interactive-mode")) {

@@ -1,4 +1,4 @@
-//! `kubectl config`: what is shown; what changes is in the files beside this one.
+//! `kubectl config`. The read-only commands are here, and the editing commands in the submodules.
 //!
 //! Reference: `kubectl/pkg/cmd/config` of Kubernetes 1.32.
 
@@ -152,7 +152,7 @@ fn view(cx: &Cx, config: &Kubeconfig) -> Outcome {
             other => Error::Message(other.to_string()),
         })?;
     }
-    // What is to be used elsewhere needs its keys.
+    // A self-contained kubeconfig needs its keys.
     if cx.bool("flatten") {
         flatten(&mut shown)?;
     } else {
@@ -167,7 +167,7 @@ fn view(cx: &Cx, config: &Kubeconfig) -> Outcome {
     }
 }
 
-/// Files' contents in the place of their names.
+/// Replaces file paths with the files' contents.
 fn flatten(config: &mut Value) -> Outcome {
     for (section, field) in [
         (Section::Clusters, "certificate-authority"),

@@ -129,11 +129,11 @@ fn typed(cx: &Cx, field: &str, text: &str) -> Outcome<Value> {
     }
 }
 
-/// Where Go says that base64 goes wrong.
+/// Go's message for invalid base64.
 fn go_words(e: &base64::DecodeError, text: &str) -> String {
     let at = match e {
         base64::DecodeError::InvalidByte(at, _) => *at,
-        // Go names the beginning of the four letters that are not whole.
+        // Go reports the start of the incomplete four-character group.
         _ => text.len() / 4 * 4,
     };
     format!("illegal base64 data at input byte {at}")

@@ -1,8 +1,8 @@
 //! `kubectl create`: from files, and from flags.
 //!
-//! Reference: `kubectl/pkg/cmd/create` of Kubernetes 1.32. Objects made from
-//! flags have the shape that Google's prints in a client-side dry run: typed
-//! structs leave `creationTimestamp: null`, `resources: {}`, `status: {}`.
+//! Reference: `kubectl/pkg/cmd/create` of Kubernetes 1.32. Objects made from flags have the shape
+//! that Google's kubectl prints in a client-side dry run: typed structs leave
+//! `creationTimestamp: null`, `resources: {}`, `status: {}`.
 
 mod binding;
 mod data;
@@ -129,7 +129,7 @@ fn after_dash(cx: &Cx) -> &[String] {
     cx.flags.dash.map_or(&[], |at| &cx.args()[at..])
 }
 
-/// An object's beginning, as a typed struct prints it.
+/// An object's skeleton, as a typed struct prints it.
 fn begin(api_version: &str, kind: &str, name: &str) -> Value {
     json!({
         "apiVersion": api_version,
@@ -150,8 +150,8 @@ pub fn creation_target(cx: &Cx, collection: String, dry_run: DryRun) -> Target {
         .with("fieldValidation", validation)
 }
 
-/// Sends (or pretends to send) a generated object and says so. `failure` comes
-/// before the server's message, for generators that wrap it.
+/// Creates a generated object (or does a dry run) and prints the result. `failure` prefixes the
+/// server's error, for generators that wrap it.
 async fn finish(cx: &Cx, mut object: Value, failure: &str) -> Outcome {
     let results = Results::new(cx)?;
     let dry_run = dry_run(cx)?;

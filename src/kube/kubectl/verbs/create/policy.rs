@@ -237,7 +237,7 @@ fn url_rule(urls: Vec<String>, verbs: &[String]) -> Outcome<Value> {
     Ok(json!({"nonResourceURLs": urls, "verbs": verbs}))
 }
 
-/// Verbs that only some resources know: group and plural of each.
+/// Verbs that only apply to certain resources, given as group and plural.
 const SPECIAL: &[(&str, &[(&str, &str)])] = &[
     (
         "use",
@@ -281,7 +281,7 @@ async fn resource_rules(cx: &Cx, resources: &[&str], verbs: &[String]) -> Outcom
         resources
     };
     let mut groups: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    // Behind a `*` nothing is checked any more, as in Google's.
+    // Nothing after a `*` is checked, as in Google's kubectl.
     let mut checked = true;
     for typed in resources {
         let (word, sub) = match typed.split_once('/') {
@@ -385,10 +385,10 @@ async fn priority_class(cx: &Cx) -> Outcome {
     finish(cx, object, "failed to create priorityclass:").await
 }
 
-/// The text of a selector as objects have it.
+/// Parses a selector into a `LabelSelector`.
 ///
 /// # Errors
-/// It is none, or one that objects can't have.
+/// The selector is invalid, or can't be expressed as a `LabelSelector`.
 pub fn selector(text: &str) -> Outcome<Value> {
     kube_api::selector::LabelSelector::parse(text).map_err(|e| {
         Error::Message(format!(

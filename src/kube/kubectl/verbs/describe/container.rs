@@ -243,11 +243,11 @@ fn environment(page: &mut Page, container: &Value, pod: Option<&Value>) {
     }
 }
 
-/// What is said of a variable's value, one line or more.
+/// The lines that describe a variable's value.
 fn value(variable: &Value, container: &Value, pod: Option<&Value>) -> Vec<String> {
     let from = &variable["valueFrom"];
     let said = if from["fieldRef"].is_object() {
-        // Google's knows the values of these two alone.
+        // Google's kubectl knows the values of these two alone.
         let path = text(from, "fieldRef.fieldPath");
         let known = matches!(path, "metadata.name" | "metadata.namespace");
         let value = pod.filter(|_| known).map_or("", |pod| text(pod, path));
@@ -287,7 +287,7 @@ fn share(of: &Value, container: &Value) -> String {
     let parse = |value: &Value| Quantity::parse(&or(value, "0")).unwrap_or(Quantity::ZERO);
     let own = parse(&container["resources"][kind][name]);
     let divisor = parse(&of["divisor"]);
-    // A missing divisor is 1; what is left of a unit counts as one.
+    // The divisor defaults to 1, and the result is rounded up.
     let (own, by) = match (name, divisor.milli()) {
         ("cpu", 0) => (own.milli(), 1000),
         ("cpu", milli) => (own.milli(), milli),

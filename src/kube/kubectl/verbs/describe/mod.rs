@@ -1,7 +1,7 @@
 //! `kubectl describe`.
 //!
-//! Reference: `kubectl/pkg/describe/describe.go` of Kubernetes 1.37. Maps that
-//! Google's prints in random order come sorted here.
+//! Reference: `kubectl/pkg/describe/describe.go` of Kubernetes 1.37. Maps that Google's kubectl
+//! prints in random order come sorted here.
 
 mod batch;
 mod claim;
@@ -59,7 +59,7 @@ pub static DESCRIBE: Command = Command {
 /// Runs `kubectl describe`.
 ///
 /// # Errors
-/// The command line's, the server's.
+/// The arguments are invalid or a request fails.
 async fn run(cx: &Cx) -> Outcome {
     let (items, mut errors) = selected(cx).await?;
     // Several objects come without their events, unless these are asked for.
@@ -157,7 +157,7 @@ async fn selected(cx: &Cx) -> Outcome<(Vec<Item>, Vec<Error>)> {
     Ok((items, errors))
 }
 
-/// The objects whose names begin so.
+/// The objects whose names start with `prefix`.
 async fn by_prefix(cx: &Cx, kind: &str, prefix: &str) -> Outcome<Vec<Item>> {
     let Selection::Kinds(kinds) = source::from_args(cx, &[kind.to_owned()]).await? else {
         return Ok(Vec::new());
@@ -177,7 +177,7 @@ async fn describe(cx: &Cx, item: &Item, events: bool) -> Outcome<String> {
     if events && events::shown_for(group, kind) {
         let found = match events::of(cx, item).await {
             Err(e) if kind == "ConfigMap" => return Err(e),
-            // As Google's, which looks at this error for ConfigMaps only.
+            // As in Google's kubectl, which looks at this error for ConfigMaps only.
             found => found.unwrap_or_default(),
         };
         events::table(&mut page, found);
@@ -232,7 +232,7 @@ async fn fill(cx: &Cx, page: &mut Page, item: &Item) -> Outcome {
     Ok(())
 }
 
-/// All objects of a collection that the selectors let through; empty ones let all.
+/// Lists the objects that match the selectors. Empty selectors match everything.
 async fn all(cx: &Cx, path: &str, fields: &str, labels: &str) -> Outcome<Vec<Value>> {
     let mut objects = Vec::new();
     let mut more = String::new();

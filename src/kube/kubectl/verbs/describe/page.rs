@@ -1,5 +1,4 @@
-//! The page that a description is written on: lines as the reader sees them, with
-//! tabs where columns meet.
+//! A builder for `describe` output: lines of tab-separated columns.
 
 use crate::cx::now;
 use crate::print::tabwriter::DESCRIBE;
@@ -20,7 +19,7 @@ pub struct Page {
 }
 
 impl Page {
-    /// Adds a line. What could steer a terminal is shown instead.
+    /// Adds a line, escaping terminal control characters.
     pub fn line(&mut self, line: impl Display) {
         let line = line.to_string();
         let shown = line.replace('\u{1b}', "^[").replace('\r', "\\r");
@@ -33,14 +32,14 @@ impl Page {
         self.line(format_args!("{title}:\t{value}"));
     }
 
-    /// The same for a value that may be missing: then there is no line.
+    /// Adds a field unless the value is missing.
     pub fn given(&mut self, title: &str, value: &Value) {
         if !value.is_null() && value != "" {
             self.field(title, go::fmt::verb_v(value));
         }
     }
 
-    /// A table's head: the titles, and dashes below them.
+    /// A table's header: the titles, and dashes below them.
     pub fn head(&mut self, titles: &str) {
         self.line(titles);
         let indentation = titles.len() - titles.trim_start_matches(' ').len();
@@ -61,7 +60,7 @@ impl Page {
         }
     }
 
-    /// Labels (or another map of texts), one a line.
+    /// Labels (or another map of texts), one per line.
     pub fn labels(&mut self, title: &str, labels: &Value) {
         self.rows(title, &pairs(labels));
     }
@@ -83,7 +82,7 @@ impl Page {
         self.annotations("Annotations", &object["metadata"]["annotations"]);
     }
 
-    /// When the object was made.
+    /// Adds the creation timestamp.
     pub fn created(&mut self, object: &Value) {
         self.field(
             "CreationTimestamp",
@@ -124,7 +123,7 @@ pub fn amount(value: &Value) -> String {
     quantity::canonical(&written).unwrap_or(written)
 }
 
-/// Annotations one a line; long ones and those of several lines begin below their key.
+/// Annotations one per line; long ones and those of several lines begin below their key.
 pub fn annotation_rows(annotations: &Value) -> Vec<String> {
     let mut rows = Vec::new();
     for (key, value) in annotations.as_object().into_iter().flatten() {
@@ -163,7 +162,7 @@ pub fn joined(texts: &[Value], between: &str) -> String {
     or_none(texts.join(between))
 }
 
-/// `<none>` in the place of nothing.
+/// Replaces an empty string with `<none>`.
 pub fn or_none(text: String) -> String {
     if text.is_empty() {
         "<none>".to_owned()
@@ -184,7 +183,7 @@ pub fn date(time: &str) -> String {
         .unwrap_or_else(|| "Mon, 01 Jan 0001 00:00:00 +0000".to_owned())
 }
 
-/// A time of the API in the local zone; none if it can't be read.
+/// A time of the API in the local zone; `None` if it can't be read.
 pub fn local(time: &str, format: &str) -> Option<String> {
     let at = time.parse::<jiff::Timestamp>().ok()?;
     let zoned = at.to_zoned(jiff::tz::TimeZone::system());

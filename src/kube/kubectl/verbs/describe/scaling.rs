@@ -13,7 +13,7 @@ pub(super) async fn autoscaler(cx: &Cx, page: &mut Page, item: &Item) -> Outcome
     let object = if item.res.version == "v2" {
         &item.object
     } else {
-        // The older version knows the processor only.
+        // The older version only supports CPU.
         let place = namespace(&item.object);
         let path = format!(
             "/apis/autoscaling/v2/namespaces/{place}/horizontalpodautoscalers/{}",
@@ -64,7 +64,7 @@ pub(super) async fn autoscaler(cx: &Cx, page: &mut Page, item: &Item) -> Outcome
     Ok(())
 }
 
-/// A metric with what it is and what it should be.
+/// A metric's current and target values.
 fn metric(wanted: &Value, now: &Value) -> String {
     let kind = text(wanted, "type");
     let field = match kind {

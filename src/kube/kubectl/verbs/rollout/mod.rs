@@ -268,8 +268,8 @@ async fn undo(cx: &Cx) -> Outcome {
     Error::collect(errors)
 }
 
-/// What is said of kinds whose older templates nobody knows: kubectl's words, or ours where
-/// only this cluster keeps none.
+/// The error for a kind without revision history: kubectl's message, or ours if only this cluster
+/// lacks it.
 fn no_revisions(item: &Item, lacks: &str) -> String {
     match item.res.kind.as_str() {
         "DaemonSet" | "StatefulSet" => format!(

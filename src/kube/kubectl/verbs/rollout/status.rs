@@ -79,7 +79,7 @@ async fn one(cx: &Cx, item: &Item, revision: i64) -> Outcome {
     watching.await
 }
 
-/// What to say, and whether it is over.
+/// The status message, and whether the rollout is complete.
 fn state(item: &Item, object: &Value, revision: i64) -> Outcome<(String, bool)> {
     match item.res.kind.as_str() {
         "Deployment" => deployment(object, revision),

@@ -40,7 +40,7 @@ pub static ENV: Command = Command {
     ..Command::EMPTY
 };
 
-/// What the variables are to be.
+/// The variables to set and remove.
 #[derive(Default)]
 struct Change {
     set: Vec<Value>,
@@ -215,7 +215,7 @@ async fn print(cx: &Cx, resources: &[String], change: &Change) -> Outcome {
     Error::collect(errors)
 }
 
-/// Prints a container's variables; true if a value could not be had.
+/// Prints a container's variables; true if a value couldn't be resolved.
 async fn print_container(cx: &Cx, item: &Item, container: &Value) -> Outcome<bool> {
     let mut failures: BTreeMap<String, Vec<&str>> = BTreeMap::new();
     for variable in list(container, "env") {

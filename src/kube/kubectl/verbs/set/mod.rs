@@ -1,5 +1,4 @@
-//! `kubectl set`: which objects, and how a change of one is sent. What changes is in the
-//! files beside this one.
+//! `kubectl set`: selects the objects and sends the patches. The submodules make the changes.
 //!
 //! Reference: `kubectl/pkg/cmd/set` of Kubernetes 1.32.
 
@@ -72,8 +71,7 @@ async fn items(cx: &Cx, resources: &[String]) -> Outcome<(Vec<Item>, Vec<Error>)
     source::resolve(cx, resources, wanted).await
 }
 
-/// What is said of an object that was changed, and what comes before the server's words if
-/// it was not.
+/// The success message, and the prefix for server errors.
 struct Words {
     done: &'static str,
     failure: &'static str,
@@ -113,7 +111,7 @@ async fn each(
     Error::collect(errors)
 }
 
-/// The object after the change; nothing if nothing changes, of which Google's is silent.
+/// Returns the updated object, or `None` if nothing changed, in which case nothing is printed.
 async fn send(cx: &Cx, item: &Item, object: Value, dry_run: DryRun) -> Outcome<Option<Value>> {
     let says_always = matches!(cx.command, "set selector" | "set serviceaccount");
     if object == item.object && !says_always {

@@ -72,8 +72,8 @@ async fn run(cx: &Cx) -> Outcome {
     .await
 }
 
-/// Whom the flags name, each kind by name. An account without a namespace is of the
-/// binding's.
+/// The subjects from the flags, each kind sorted by name. A service account's namespace defaults to
+/// the binding's.
 fn subjects(cx: &Cx) -> Outcome<Vec<Value>> {
     let sorted = |flag: &str| cx.flags.list(flag).into_iter().collect::<BTreeSet<_>>();
     let mut subjects = Vec::new();

@@ -78,7 +78,7 @@ async fn run(cx: &Cx) -> Outcome {
             };
             each(cx, resources, words, |item, object| {
                 let spec = pod_spec(item, object)?;
-                // The old field of the same meaning follows, as the server keeps both alike.
+                // Update the deprecated alias too, since the server keeps both in sync.
                 if !spec["serviceAccount"].is_null() {
                     spec["serviceAccount"] = Value::from(account.as_str());
                 }
@@ -155,7 +155,7 @@ pub(super) fn pod_spec<'a>(item: &Item, object: &'a mut Value) -> Outcome<&'a mu
     }
 }
 
-/// The containers, then those that run before them.
+/// The containers, then the init containers.
 pub(super) fn containers(spec: &mut Value) -> Vec<&mut Value> {
     let Some(map) = spec.as_object_mut() else {
         return Vec::new();
