@@ -9,7 +9,7 @@ pub fn path_error(operation: &str, path: &Path, error: &io::Error) -> String {
     format!("{operation} {}: {}", path.display(), errno(error))
 }
 
-/// Why a program can't be run, in the words of `os/exec`.
+/// Why a program can't be run, worded as in `os/exec`.
 pub fn exec_error(program: &[u8], error: &io::Error) -> String {
     match error.kind() {
         io::ErrorKind::NotFound if !program.contains(&b'/') => {

@@ -9,7 +9,7 @@ use serde_json::Value;
 /// A value, or Go's "no value".
 pub(super) type Found = Option<Value>;
 
-/// Whether a range goes on.
+/// Whether a range continues.
 #[derive(PartialEq)]
 enum Flow {
     On,

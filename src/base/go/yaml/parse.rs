@@ -145,7 +145,7 @@ fn parse_chunk(text: &str, lines_before: usize) -> Result<Value, YamlError> {
                     if number >= first && quoted {
                         (0..=deepest - blanks(line)).for_each(|_| more.push(' '));
                         indented = number;
-                        // As far as the text surely goes.
+                        // Only as far as the string is known to extend.
                         quoted = !line.contains(['"', '\'']);
                     }
                     more.push_str(line);

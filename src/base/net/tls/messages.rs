@@ -87,7 +87,7 @@ fn rfc3339(time: &UnixTime, zone: &TimeZone) -> String {
     }
 }
 
-/// An error of TLS.
+/// Go's message for a TLS error.
 pub(crate) fn describe(error: &rustls::Error) -> String {
     match error {
         rustls::Error::InvalidCertificate(why) => format!(

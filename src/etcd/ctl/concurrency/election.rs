@@ -25,7 +25,7 @@ pub struct Candidate {
 }
 
 impl<'a> Election<'a> {
-    /// An election of that name.
+    /// Creates a handle for the named election.
     pub fn new(client: &'a Client, name: &[u8]) -> Self {
         let mut prefix = name.to_vec();
         prefix.push(b'/');

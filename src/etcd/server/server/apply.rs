@@ -362,7 +362,7 @@ impl Applier {
             applied.conf_state.clone(),
         );
         self.applied.snapshot = snapshot.metadata.index;
-        // If the disk thread has ended it has said so.
+        // If the disk thread has exited, it has already reported why.
         let _ = self.disk.send(Job::SaveSnapshot(snapshot));
         Ok(())
     }

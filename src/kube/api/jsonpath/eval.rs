@@ -95,7 +95,7 @@ impl Walker {
         out: &mut Vec<Found<'v>>,
     ) -> Result<(), JsonPathError> {
         if over.is_empty() {
-            // The body is walked all the same, to find where it ends.
+            // Still walk the body, to find where it ends.
             let mut ignored = Vec::new();
             let lenient = Walker {
                 allow_missing: true,

@@ -90,7 +90,7 @@ fn signer_name(name: &Field<'_>) {
     labels(name, path, dns_subdomain);
 }
 
-/// Says what is wrong with the first bad label of a part of the name.
+/// Reports the first invalid label in one part of the name.
 fn labels(name: &Field<'_>, part: &str, format: fn(&str) -> Vec<String>) {
     let bad = part.split('.').find(|label| !format(label).is_empty());
     for problem in bad.into_iter().flat_map(format) {

@@ -184,7 +184,7 @@ pub(crate) fn attachment(attachment: &Field<'_>) {
         attacher.required("");
         spec.declared().immutable();
     } else if attacher.declared().required("") {
-        // The same as elsewhere, but for upper case.
+        // The usual rule, except that upper case is allowed.
         let lower = dns_subdomain(&attacher.text().to_lowercase());
         attacher.declared().format(|_| {
             let texts = lower.iter().map(|text| {

@@ -192,7 +192,7 @@ async fn cluster_info(cx: &Cx) -> Outcome {
         say(MORE_HELP)?;
     }
     let services = services?;
-    // As Google's library does when standard output is no terminal: no colours.
+    // No colours unless standard output is a terminal, as in Google's kubectl.
     let colour = std::io::stdout().is_terminal() && std::env::var_os("NO_COLOR").is_none();
     let paint = |style: Style, text: &str| {
         if colour {

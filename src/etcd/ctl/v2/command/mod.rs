@@ -68,7 +68,7 @@ fn end_at_interrupt() {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
             .build();
-        // Without it, the signal ends the program all the same.
+        // If this fails, the signal still ends the program.
         let Ok(runtime) = runtime else { return };
         if runtime.block_on(tokio::signal::ctrl_c()).is_ok() {
             std::process::exit(0);
