@@ -143,7 +143,14 @@ impl ClientCertVerifier for ClientAuth {
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
         if let Self::Require(roots) = self {
-            roots.verify_client(leaf, intermediates, now)?;
+            match roots.verify_client(leaf, intermediates, now) {
+                // To Go, a CA with the right name and another key is an unknown CA. rustls
+                // would send the alert `decrypt_error`.
+                Err(Error::InvalidCertificate(CertificateError::BadSignature)) => {
+                    return Err(CertificateError::UnknownIssuer.into());
+                }
+                verified => verified?,
+            }
         }
         Ok(ClientCertVerified::assertion())
     }

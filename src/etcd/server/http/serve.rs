@@ -12,6 +12,7 @@ use axum::Router;
 use net::Stream;
 use net::http::{Handler, Server};
 use net::tls::{Certificate, ServerConfig};
+use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::net::{TcpListener, TcpSocket, UnixListener};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tower::ServiceExt;
@@ -163,10 +164,23 @@ pub struct Remote {
     pub common_name: Option<String>,
 }
 
+/// What a listener without TLS does when a client starts a TLS handshake.
+#[derive(Clone, Copy, PartialEq)]
+pub enum UnexpectedTls {
+    /// Closes the connection, like etcd's client port, where it matches no protocol.
+    Close,
+    /// Answers `400 Bad Request`, like any HTTP server in Go.
+    BadRequest,
+}
+
+/// The first byte of a TLS handshake record.
+const TLS_HANDSHAKE: u8 = 0x16;
+
 /// Serves connections until `stop.graceful`, then waits for those that are open.
 pub async fn serve(
     listener: Listener,
     tls: Option<TlsEndpoint>,
+    unexpected_tls: UnexpectedTls,
     http2: Http2,
     router: Router,
     stop: Stop,
@@ -174,6 +188,7 @@ pub async fn serve(
     let connections = TaskTracker::new();
     let server = Arc::new(Connections {
         tls,
+        unexpected_tls,
         server: Server::new(http2),
         router,
         stop: stop.clone(),
@@ -215,6 +230,7 @@ async fn accept(listener: &Listener) -> io::Result<(Stream, Option<SocketAddr>)>
 
 struct Connections {
     tls: Option<TlsEndpoint>,
+    unexpected_tls: UnexpectedTls,
     server: Server,
     router: Router,
     stop: Stop,
@@ -241,6 +257,18 @@ impl Connections {
             }
             remote.common_name = common_name(&client.certificates);
             stream = client.stream;
+        } else if self.unexpected_tls == UnexpectedTls::Close {
+            // The buffer holds a whole ClientHello: closing with unread data would send a reset.
+            let mut buffered = BufReader::with_capacity(4096, stream);
+            let start = self
+                .stop
+                .graceful
+                .run_until_cancelled(buffered.fill_buf())
+                .await;
+            if !matches!(start, Some(Ok([first, ..])) if *first != TLS_HANDSHAKE) {
+                return;
+            }
+            stream = Box::new(buffered);
         }
         let router = self.router.clone();
         let handler: Handler = Arc::new(move |mut request| {

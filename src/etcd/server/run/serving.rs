@@ -21,7 +21,7 @@ use crate::{
         gateway::Gateway,
         gauges,
         peer::PeerHandler,
-        serve::{Http2, Listener, Stop, TlsEndpoint, serve as serve_connections},
+        serve::{Http2, Listener, Stop, TlsEndpoint, UnexpectedTls, serve as serve_connections},
         time_calls,
         v2::V2Handler,
     },
@@ -283,6 +283,7 @@ fn serve_peers(
         tasks.spawn(serve_connections(
             listener,
             tls,
+            UnexpectedTls::BadRequest,
             http2(options),
             router.clone(),
             stop.clone(),
@@ -341,6 +342,7 @@ fn serve_clients(
         clients.1.spawn(serve_connections(
             port.listener,
             port.tls,
+            UnexpectedTls::Close,
             http2(options),
             router,
             clients.0.clone(),
@@ -364,6 +366,7 @@ fn serve_metrics(
         clients.1.spawn(serve_connections(
             listener,
             tls,
+            UnexpectedTls::BadRequest,
             http2(options),
             router,
             clients.0.clone(),

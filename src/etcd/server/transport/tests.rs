@@ -10,7 +10,7 @@ use wire::raftpb::{Entry, MessageType};
 
 use super::*;
 use crate::{
-    http::serve::{Http2, Stop, bind, serve},
+    http::serve::{Http2, Stop, UnexpectedTls, bind, serve},
     server::IncomingSnapshot,
 };
 
@@ -110,7 +110,14 @@ async fn member(id: u64, cluster_id: u64) -> Member {
         max_concurrent_streams: 100,
         keepalive: None,
     };
-    tokio::spawn(serve(listener, None, http2, router, stop.clone()));
+    tokio::spawn(serve(
+        listener,
+        None,
+        UnexpectedTls::BadRequest,
+        http2,
+        router,
+        stop.clone(),
+    ));
     Member {
         network,
         transport,
