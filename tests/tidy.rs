@@ -742,6 +742,36 @@ fn unsafe_is_forbidden_where_it_is_not_needed() {
 }
 
 #[test]
+fn fixtures_are_small_and_name_the_test_that_records_them() {
+    let sources = files().iter().filter(|name| name.ends_with(".rs"));
+    let code: String = sources.map(|name| text(name)).collect();
+    let archives = text("fixtures/files/README.md");
+    let mut found = Vec::new();
+    let is_fixture = |name: &&String| name.starts_with("fixtures/") && !name.ends_with("README.md");
+    for name in files().iter().filter(is_fixture) {
+        let contents = text(name);
+        let line = match name.strip_prefix("fixtures/files/") {
+            Some(file) => archives
+                .lines()
+                .find(|row| row.contains(&format!("`{file}`"))),
+            None => contents.lines().nth(1),
+        };
+        let test = line.and_then(|line| line.split_once(".ci/record ")?.1.rsplit("::").next());
+        let test = test.map(|test| format!("fn {}()", test.trim_end_matches(['`', ' ', '|'])));
+        if !test.is_some_and(|test| code.contains(&test)) {
+            found.push(format!("{name}: no existing test is named to record it"));
+        }
+        if fs::metadata(root().join(name)).expect(name).len() > 1 << 20 {
+            found.push(format!("{name}: larger than 1 MiB"));
+        }
+        if contents.contains("/.tmp") || contents.contains("/tmp/kubedrill-") {
+            found.push(format!("{name}: contains a temporary path; mask it"));
+        }
+    }
+    none(found);
+}
+
+#[test]
 fn every_crate_says_what_it_is_for() {
     let found = crates()
         .into_iter()

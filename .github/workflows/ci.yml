@@ -14,7 +14,7 @@ concurrency:
 
 jobs:
   gate:
-    # .ci/run gets its reference binaries from Debian's packages.
+    # .ci/run gets the reference binaries and host tools from Debian's packages.
     runs-on: ubuntu-24.04
     container:
       image: debian:bookworm
@@ -22,12 +22,10 @@ jobs:
       options: --privileged
     timeout-minutes: 90
     steps:
-      - name: Install what the gate needs
+      - name: Install the build tools
         run: |
           apt-get update
-          apt-get install --yes --no-install-recommends bash-completion bsdextrautils \
-            build-essential ca-certificates curl fish git iproute2 less openssl procps \
-            python3 uidmap zsh
+          apt-get install --yes --no-install-recommends build-essential ca-certificates curl git
       - uses: actions/checkout@v4
       - name: Install Rust
         run: |

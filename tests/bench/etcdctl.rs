@@ -238,7 +238,7 @@ fn row(name: &str, of: &str, mut numbers: [Vec<f64>; 2], goal: f64) {
 }
 
 fn theirs(program: &str) -> PathBuf {
-    testkit::reference(&format!("3.5/{program}"))
+    testkit::reference_for_benchmark(&format!("3.5/{program}"))
 }
 
 /// Our program under the name that it is called by.

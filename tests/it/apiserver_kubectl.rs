@@ -1,7 +1,8 @@
-//! Old and new versions of Google's kubectl against our API server, controllers and scheduler, on
-//! Google's etcd.
+//! Our API server, controllers and scheduler, driven by kubectl. In live mode, kubectl and
+//! etcd are Google's; otherwise they are ours.
 //!
-//! A thread stands in for the kubelet: it marks scheduled Pods as running and completes deletions.
+//! A thread stands in for the kubelet: it reports every scheduled Pod as running, and
+//! finishes deletions.
 
 mod changes;
 mod guards;
@@ -21,8 +22,7 @@ use tempfile::TempDir;
 /// Tests share the host's ports with one another, and nobody probes these two.
 const NO_HEALTH_PORT: &str = "--secure-port=0";
 
-use crate::support::free_port;
-use testkit::reference;
+use crate::support::{self, free_port};
 
 /// A process that dies with the test.
 struct Process(Child);
@@ -163,7 +163,7 @@ impl Cluster {
     fn start_etcd(&mut self, data: &str) {
         let client = format!("http://127.0.0.1:{}", self.etcd_port);
         let peer = format!("http://127.0.0.1:{}", self.peer_port);
-        let child = Command::new(reference("3.5/etcd"))
+        let child = support::peer("3.5/etcd")
             .args(["--data-dir", &self.file(data), "--log-level", "error"])
             .args([
                 "--listen-client-urls",
@@ -224,7 +224,7 @@ impl Cluster {
     }
 
     fn command(&self, version: &str, user: &str, args: &[&str]) -> Command {
-        let mut command = Command::new(reference(&format!("{version}/kubectl")));
+        let mut command = support::peer(&format!("{version}/kubectl"));
         command
             .args(args)
             .env("KUBECONFIG", self.file(&format!("{user}.conf")))
@@ -295,11 +295,10 @@ impl Cluster {
             ],
         );
         let stop = Arc::clone(&self.stop);
-        let kubectl = reference("k1.32/kubectl");
         let (conf, home) = (self.file("admin.conf"), self.directory.path().to_path_buf());
         self.kubelet = Some(std::thread::spawn(move || {
             let run = |args: &[&str]| {
-                let mut command = Command::new(&kubectl);
+                let mut command = support::peer("k1.32/kubectl");
                 command
                     .args(args)
                     .env("KUBECONFIG", &conf)
@@ -496,11 +495,12 @@ fn life_of_a_deployment(version: &str) {
 }
 
 #[test]
-fn kubectl_1_32_leads_a_deployment_through_its_life() {
+fn kubectl_leads_a_deployment_through_its_life() {
     life_of_a_deployment("k1.32");
 }
 
 #[test]
+#[ignore = "needs Google's kubectl 1.20"]
 fn kubectl_1_20_leads_a_deployment_through_its_life() {
     life_of_a_deployment("k1.20");
 }
@@ -615,7 +615,7 @@ fn a_restored_etcd_is_the_old_world_until_the_api_server_restarts() {
     );
     let endpoint = format!("http://127.0.0.1:{}", cluster.etcd_port);
     let snapshot = cluster.file("snapshot.db");
-    let saved = Command::new(reference("3.5/etcdctl"))
+    let saved = support::peer("3.5/etcdctl")
         .args(["--endpoints", &endpoint, "snapshot", "save", &snapshot])
         .output()
         .expect("etcdctl runs");
@@ -630,7 +630,7 @@ fn a_restored_etcd_is_the_old_world_until_the_api_server_restarts() {
     let livez = cluster.err(version, &["get", "--raw", "/livez"]);
     assert!(livez.contains("[-]etcd failed: reason withheld"), "{livez}");
     let peer = format!("http://127.0.0.1:{}", cluster.peer_port);
-    let restored = Command::new(reference("3.5/etcdutl"))
+    let restored = support::peer("3.5/etcdutl")
         .args([
             "snapshot",
             "restore",

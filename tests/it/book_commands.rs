@@ -246,7 +246,6 @@ fn every_command_that_a_page_names_is_one() {
             other => other,
         });
         let words = words.chain(["--help"]);
-        let ended = run(&mut home.kubedrill(words), "");
-        assert_eq!(ended.status, 0, "kubedrill {line}: {ended:?}");
+        home.command(words).assert().success();
     }
 }

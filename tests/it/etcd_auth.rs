@@ -1,5 +1,5 @@
-//! Compares users, roles and permissions between our etcd and Google's, through `etcdctl` and the
-//! JSON gateway. Also checks that each enforces what the other has set up.
+//! Users, roles and permissions: our etcd against Google's, live or recorded, through
+//! `etcdctl` and the JSON gateway. Each must also enforce what the other has set up.
 //!
 //! To add a case, add a line to one of the tables.
 
@@ -8,17 +8,19 @@ mod member;
 mod rows;
 mod tokens;
 
+use std::collections::BTreeMap;
 use std::io::{self, Read as _, Write as _};
 use std::net::TcpStream;
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use testkit::Transcript;
 
-use crate::etcdctl_side_by_side::side::{Context, Row, Seen, Side};
-use crate::etcdctl_side_by_side::{Member, UNHURRIED, authority, beside, certificate, wait_for};
+use crate::etcdctl_side_by_side::side::{Context, SIDES, Side};
+use crate::etcdctl_side_by_side::{
+    Member, UNHURRIED, authority, beside, certificate, run_table, wait_for,
+};
 use rows::{CERTIFIED, COMMANDS, POSTS};
-
-pub const SIDES: [Side; 2] = [Side::Theirs, Side::Ours];
 
 /// Hashing takes long where nobody waits for it.
 pub const CHEAP: &str = "--bcrypt-cost=4";
@@ -27,49 +29,18 @@ pub fn name(side: Side) -> &'static str {
     if side == Side::Ours { "ours" } else { "theirs" }
 }
 
-/// Fails with all differences at once.
-pub fn no_differences(differences: &[String]) {
-    assert!(
-        differences.is_empty(),
-        "{} differ:\n{}",
-        differences.len(),
-        differences.join("\n")
-    );
-}
-
-/// Runs a table with the reference's `etcdctl` on a member of each side.
-fn compare(table: &str, contexts: &[Context; 2], before: [Vec<String>; 2]) {
-    let mut differences = Vec::new();
-    for line in table.lines().filter(|line| !line.trim().is_empty()) {
-        let row = Row::parse(line);
-        let [theirs, ours]: [Seen; 2] = [0, 1].map(|at| {
-            let words: Vec<&str> = before[at].iter().map(String::as_str).collect();
-            contexts[at].run(Side::Theirs, &row, &words)
-        });
-        if theirs != ours {
-            differences.push(format!(
-                "$ {line}\n  theirs: {theirs:?}\n  ours:   {ours:?}"
-            ));
-        }
-    }
-    no_differences(&differences);
-}
-
 #[test]
 fn etcdctl_is_answered_alike() {
-    let members = SIDES.map(|side| Member::start_as(side, &[CHEAP, UNHURRIED]));
-    let contexts = members.each_ref().map(|member| Context {
-        engines_differ: true,
-        ..beside(member, 1)
+    testkit::compare("etcd/auth-commands", SIDES, |side| {
+        let member = Member::start_as(side, &[CHEAP, UNHURRIED]);
+        let context = Context {
+            engines_differ: true,
+            ..beside(&member)
+        };
+        let endpoint = format!("127.0.0.1:{}", member.client);
+        let before = ["--endpoints", &endpoint, "--command-timeout=3s"];
+        run_table(COMMANDS, &context, Side::peer(), &before)
     });
-    let before = members.each_ref().map(|member| {
-        vec![
-            "--endpoints".to_owned(),
-            format!("127.0.0.1:{}", member.client),
-            "--command-timeout=3s".to_owned(),
-        ]
-    });
-    compare(COMMANDS, &contexts, before);
 }
 
 #[test]
@@ -93,14 +64,6 @@ fn certificates_name_users_alike() {
         CHEAP,
         UNHURRIED,
     ];
-    let members = SIDES.map(|side| Member::start_as(side, &flags));
-    let contexts = members.each_ref().map(|member| {
-        let mut context = Context::new(path);
-        context
-            .masks
-            .push((format!(":{}", member.client), ":CLIENT"));
-        context
-    });
     let table: String = CERTIFIED
         .lines()
         .map(|line| {
@@ -112,15 +75,14 @@ fn certificates_name_users_alike() {
             words.join(" ") + "\n"
         })
         .collect();
-    let before = members.each_ref().map(|member| {
-        vec![
-            "--endpoints".to_owned(),
-            format!("https://127.0.0.1:{}", member.client),
-            "--cacert".to_owned(),
-            file("ca.crt"),
-        ]
+    testkit::compare("etcd/auth-certificates", SIDES, |side| {
+        let member = Member::start_as(side, &flags);
+        let mut context = Context::new(path);
+        context.name_port(":CLIENT", member.client);
+        let endpoint = format!("https://127.0.0.1:{}", member.client);
+        let before = ["--endpoints", &endpoint, "--cacert", &file("ca.crt")];
+        run_table(&table, &context, Side::peer(), &before)
     });
-    compare(&table, &contexts, before);
 }
 
 /// Posts to the gateway; the status and the first of what is answered.
@@ -214,28 +176,22 @@ pub fn masked(context: &Context, body: &str) -> String {
 
 #[test]
 fn the_gateway_answers_alike() {
-    let mut differences = Vec::new();
-    let members = SIDES.map(|side| Member::start_as(side, &[CHEAP, UNHURRIED]));
-    let contexts = members.each_ref().map(|member| beside(member, 1));
-    // Tokens are asked for when they are first needed, and then kept.
-    let mut tokens: [Vec<(&str, String)>; 2] = Default::default();
-    for (user, path, body) in POSTS {
-        let [theirs, ours] = [0, 1].map(|at| {
-            let known = &mut tokens[at];
-            if matches!(*user, "root" | "ann") && !known.iter().any(|(name, _)| name == user) {
-                known.push((user, token(members[at].client, user, user)));
-            }
-            let token = known.iter().find(|(name, _)| name == user);
-            let token = token.map_or(*user, |(_, token)| token);
-            let (status, answer) = post(members[at].client, path, token, body)
+    testkit::compare("etcd/auth-api", SIDES, |side| {
+        let member = Member::start_as(side, &[CHEAP, UNHURRIED]);
+        let context = beside(&member);
+        // A token is requested when it is first needed, and then kept.
+        let mut tokens = BTreeMap::new();
+        let mut seen = Transcript::default();
+        for (user, path, body) in POSTS {
+            let token = tokens.entry(user).or_insert_with(|| match *user {
+                "root" | "ann" => token(member.client, user, user),
+                literal => literal.to_owned(),
+            });
+            let (status, answer) = post(member.client, path, token, body)
                 .unwrap_or_else(|error| panic!("{path} {body}: {error}"));
-            (status, masked(&contexts[at], &answer))
-        });
-        if theirs != ours {
-            differences.push(format!(
-                "{user:?} {path} {body}\n  theirs: {theirs:?}\n  ours:   {ours:?}"
-            ));
+            let answer = format!("{status} {}", masked(&context, &answer));
+            seen.add(format!("{user:?} {path} {body}"), answer);
         }
-    }
-    no_differences(&differences);
+        seen
+    });
 }

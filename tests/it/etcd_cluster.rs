@@ -31,7 +31,19 @@ pub enum Whose {
     Old,
 }
 
+/// The sides of a comparison, in the order that [`testkit::compare`] takes them.
+pub const SIDES: [Whose; 2] = [Whose::Theirs, Whose::Ours];
+
 impl Whose {
+    /// For a member that is not under test: Google's in live mode, ours otherwise.
+    pub fn peer() -> Self {
+        if testkit::is_live() {
+            Self::Theirs
+        } else {
+            Self::Ours
+        }
+    }
+
     pub fn etcd(self) -> Command {
         let mut command = match self {
             Whose::Ours => {
@@ -447,8 +459,7 @@ impl Cluster {
     #[track_caller]
     pub fn stop(&mut self, at: usize) {
         let process = self.members[at].process.as_ref().expect("it runs");
-        let told = Command::new("kill").arg(process.id().to_string()).status();
-        assert!(told.expect("kill runs").success());
+        testkit::signal(process.id(), "TERM");
         self.await_end(at);
     }
 

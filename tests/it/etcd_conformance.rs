@@ -1,7 +1,7 @@
-//! Compares our etcd with Google's: the same requests must get byte-identical responses.
+//! Our server against Google's, live or recorded: the same requests must get the same bytes.
 //!
-//! The tables in `etcd_conformance/` are run on two clusters at once, over HTTP and over
-//! HTTPS. IDs, ports, terms and sizes are masked. Each line is a row:
+//! The tables in `etcd_conformance/` run on one and on three members, over HTTP and HTTPS.
+//! IDs, ports, terms and sizes are masked. A row is one line:
 //!
 //! ```text
 //! [@MEMBER] [SPAWN:NAME | UNTIL:COUNT] VERB PATH [BODY] [=> NAME=/json/pointer]
@@ -27,6 +27,7 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
+use testkit::Transcript;
 
 use crate::etcd_cluster::{Answer, Cluster, Endpoint, Plan, Whose, base64, eventually};
 
@@ -385,64 +386,27 @@ fn encode(text: &str) -> String {
     encoded
 }
 
-/// What the two sides make of a row, at the same time.
-fn run_both(row: &Row<'_>, ours: &mut Side, theirs: &mut Side) -> (String, String) {
-    std::thread::scope(|scope| {
-        let ours = scope.spawn(|| ours.run(row));
-        let theirs = theirs.run(row);
-        let ours = ours.join().unwrap_or_else(|panic| {
-            // As if it had happened on this thread.
-            std::panic::resume_unwind(panic)
-        });
-        (ours, theirs)
-    })
+/// Runs all rows on a new cluster.
+fn answers(whose: Whose, members: usize, secure: bool) -> Transcript {
+    let mut side = Side::start(whose, members, secure);
+    let rows = rows();
+    assert!(rows.len() > 300, "the tables hold {} rows", rows.len());
+    let asked = rows
+        .iter()
+        .filter(|row| members == 1 || row.alone.is_none());
+    asked.map(|row| (row.line, side.run(row))).collect()
 }
 
 #[track_caller]
 fn compare(members: usize, secure: bool) {
-    let mut ours = Side::start(Whose::Ours, members, secure);
-    let mut theirs = Side::start(Whose::Theirs, members, secure);
-    let rows = rows();
-    let mut different = Vec::new();
-    for row in &rows {
-        if let Some(reason) = row.alone
-            && members > 1
-        {
-            println!("left out: {}: {reason}", row.place);
-            continue;
-        }
-        let (ours, theirs) = run_both(row, &mut ours, &mut theirs);
-        if ours != theirs {
-            different.push(format!(
-                "{}: {}\n--- theirs\n{}\n--- ours\n{}\n",
-                row.place,
-                shorten(row.line),
-                shorten(&theirs),
-                shorten(&ours)
-            ));
-        }
-    }
-    assert!(rows.len() > 300, "the tables hold {} rows", rows.len());
-    assert!(
-        different.is_empty(),
-        "{} of {} rows differ:\n{}",
-        different.len(),
-        rows.len(),
-        different.join("\n")
-    );
-}
-
-fn shorten(text: &str) -> String {
-    if text.len() < 3000 {
-        return text.to_owned();
-    }
-    let cut = |at: usize| {
-        (0..=at)
-            .rev()
-            .find(|at| text.is_char_boundary(*at))
-            .unwrap_or(0)
-    };
-    format!("{}… ({} bytes)", &text[..cut(3000)], text.len())
+    let scheme = if secure { "https" } else { "http" };
+    std::thread::scope(|scope| {
+        let theirs = || answers(Whose::Theirs, members, secure);
+        let theirs = testkit::is_live().then(|| scope.spawn(theirs));
+        let ours = answers(Whose::Ours, members, secure);
+        let theirs = theirs.map(|thread| thread.join().expect("the reference's answers"));
+        testkit::check(&format!("etcd/api-{members}-{scheme}"), theirs, &ours);
+    });
 }
 
 #[test]

@@ -8,10 +8,9 @@ use std::time::Duration;
 
 use prost::Message as _;
 use serde_json::{Value, json};
+use testkit::Transcript;
 
-use crate::etcd_cluster::{Cluster, Plan, Whose, base64, eventually};
-
-use Whose::{Ours, Theirs};
+use crate::etcd_cluster::{Cluster, Plan, SIDES, Whose, base64, eventually};
 
 /// What is done to a member's directory while it does not run.
 type Alter = fn(&Path);
@@ -154,7 +153,7 @@ fn notes(cluster: &Cluster, at: usize) -> BTreeSet<String> {
 
 #[test]
 fn an_altered_member_does_not_start_with_the_initial_check() {
-    let seen = [Ours, Theirs].map(|whose| {
+    let seen = testkit::compare("etcd/corrupt-initial-check", SIDES, |whose| {
         let mut cluster = altered(whose, "--experimental-initial-corrupt-check", falsify);
         let before = cluster.log(ALTERED).len();
         cluster.run(ALTERED);
@@ -165,10 +164,12 @@ fn an_altered_member_does_not_start_with_the_initial_check() {
         let said = messages(&cluster, ALTERED, &words);
         // The others go on without it.
         cluster.endpoint(0).put("a", "3").expect("a put");
-        (status, said, notes(&cluster, ALTERED))
+        let mut seen = Transcript::of("start", testkit::outcome(status, "", ""));
+        seen.add_lines("messages, in order", said);
+        seen.add_lines("log", notes(&cluster, ALTERED));
+        seen
     });
-    assert_eq!(seen[0], seen[1], "ours, theirs");
-    assert_eq!(seen[0].0, Some(1));
+    assert_eq!(seen.answer("start"), "exit status 1");
 }
 
 /// What clients are told, without what differs between clusters.
@@ -217,7 +218,7 @@ fn answers(cluster: &Cluster, at: usize) -> Vec<String> {
 
 #[test]
 fn the_regular_check_raises_the_alarm_that_stops_writers() {
-    let seen = [Ours, Theirs].map(|whose| {
+    let seen = testkit::compare("etcd/corrupt-periodic-check", SIDES, |whose| {
         let mut cluster = altered(whose, "--experimental-corrupt-check-time=1s", falsify);
         let alarms = |cluster: &Cluster| {
             let asked = cluster
@@ -239,26 +240,37 @@ fn the_regular_check_raises_the_alarm_that_stops_writers() {
                 .then_some(found)
                 .ok_or_else(|| cluster.logs())
         });
-        let mut told: Vec<_> = [0, 1].map(|at| answers(&cluster, at)).concat();
-        told.push(raised.to_string());
-        told.extend(messages(&cluster, 0, &["enabled corruption checking"]));
-        told.extend(notes(&cluster, 0));
-        told
+        let mut seen = Transcript::of("alarms", raised);
+        for at in [0, 1] {
+            seen.add_lines(format!("requests to m{at}"), answers(&cluster, at));
+        }
+        seen.add_lines(
+            "messages",
+            messages(&cluster, 0, &["enabled corruption checking"]),
+        );
+        seen.add_lines("log", notes(&cluster, 0));
+        seen
     });
-    assert_eq!(seen[0], seen[1], "ours, theirs");
-    let text = seen[0].join("\n");
-    assert!(text.contains("etcdserver: corrupt cluster"), "{text}");
-    assert!(text.contains("ALARM CORRUPT"), "{text}");
+    seen.assert_contains("etcdserver: corrupt cluster");
+    seen.assert_contains("ALARM CORRUPT");
 }
 
 #[test]
 fn a_follower_that_is_ahead_is_told_alike() {
-    let rows: [(Alter, &str); 2] = [
-        (run_ahead, "revision from follower must be less"),
-        (compact, "compact revision from follower must be less"),
+    let rows: [(&str, Alter, &str); 2] = [
+        (
+            "etcd/corrupt-revision",
+            run_ahead,
+            "revision from follower must be less",
+        ),
+        (
+            "etcd/corrupt-compaction",
+            compact,
+            "compact revision from follower must be less",
+        ),
     ];
-    for (alter, warning) in rows {
-        let seen = [Ours, Theirs].map(|whose| {
+    for (name, alter, warning) in rows {
+        testkit::compare(name, SIDES, |whose| {
             let mut cluster = altered(whose, "--experimental-corrupt-check-time=1s", alter);
             cluster.run(ALTERED);
             cluster.settle_one(ALTERED);
@@ -271,25 +283,23 @@ fn a_follower_that_is_ahead_is_told_alike() {
                     .then_some(())
                     .ok_or_else(|| cluster.logs())
             });
-            notes(&cluster, 0)
+            Transcript::of("log", Vec::from_iter(notes(&cluster, 0)).join("\n"))
         });
-        assert_eq!(seen[0], seen[1], "ours, theirs");
     }
 }
 
 /// Peers that are behind can't tell: a warning for each, and the member starts.
 #[test]
 fn the_initial_check_passes_over_peers_that_can_not_tell() {
-    let seen = [Ours, Theirs].map(|whose| {
+    let seen = testkit::compare("etcd/corrupt-peers-behind", SIDES, |whose| {
         let mut cluster = altered(whose, "--experimental-initial-corrupt-check", run_ahead);
         cluster.run(ALTERED);
         cluster.settle_one(ALTERED);
-        [0, 1, ALTERED].map(|at| notes(&cluster, at))
+        let mut seen = Transcript::default();
+        for at in [0, 1, ALTERED] {
+            seen.add_lines(format!("log of m{at}"), notes(&cluster, at));
+        }
+        seen
     });
-    assert_eq!(seen[0], seen[1], "ours, theirs");
-    let text = format!("{seen:?}");
-    assert!(
-        text.contains("required revision is a future revision"),
-        "{text}"
-    );
+    seen.assert_contains("required revision is a future revision");
 }

@@ -7,7 +7,6 @@
 //! `KUBEDRILL_CRASH_SEED`, which a failure prints.
 
 use std::collections::BTreeSet;
-use std::process::Command;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -15,7 +14,7 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 
 use crate::etcd_cluster::{Cluster, Endpoint, PATIENCE, Plan, Whose, base64, eventually};
-use crate::support::{reference, run};
+use crate::support::{peer, run};
 
 const MEMBERS: usize = 3;
 const WRITERS: usize = 3;
@@ -185,13 +184,13 @@ fn expect_all(cluster: &Cluster, at: usize, acknowledged: &[String]) {
     assert!(lost.is_empty(), "m{at} lost {lost:?}; {}", cluster.logs());
 }
 
-/// Google's tool and ours say the same of every member's database.
+/// Our `etcdutl` accepts every member's database. In live mode, Google's agrees with it.
 fn expect_sound_files(cluster: &mut Cluster) {
     (0..MEMBERS).for_each(|at| cluster.kill(at));
     for at in 0..MEMBERS {
         let db = cluster.dir(at).join("member/snap/db").display().to_string();
         let look = ["snapshot", "status", db.as_str(), "--write-out=json"];
-        let theirs = run(Command::new(reference("3.5/etcdutl")).args(look), "").expect(0);
+        let theirs = run(peer("3.5/etcdutl").args(look), "").expect(0);
         let ours = run(cluster.home.kubedrill(["etcdutl"]).args(look), "").expect(0);
         let (theirs, ours): (Value, Value) = (
             serde_json::from_str(&theirs.stdout).expect("JSON"),

@@ -1,11 +1,13 @@
 //! Moves data directories between our etcd and Google's, including from 3.4 to ours. Covers
 //! membership changes, leases, compaction and defragmentation, after a clean shutdown or `kill -9`.
 
-use std::process::Command;
+use std::fs;
+use std::path::Path;
 
 use serde_json::{Value, json};
 
 use crate::etcd_cluster::{Cluster, Plan, Whose, base64, eventually};
+use crate::support::copy_tree;
 
 use Whose::{Old, Ours, Theirs};
 
@@ -134,6 +136,7 @@ fn hand_over(cluster: &mut Cluster, to: Whose, gently: bool) {
 }
 
 #[test]
+#[ignore = "needs Google's programs to open our files"]
 fn a_directory_goes_to_the_other_and_back() {
     for (first, second) in [(Ours, Theirs), (Theirs, Ours)] {
         for gently in [true, false] {
@@ -169,6 +172,7 @@ fn a_directory_goes_to_the_other_and_back() {
 /// Three members become the other kind one after the other, some of them killed, while
 /// clients write, and then back.
 #[test]
+#[ignore = "needs Google's etcd as a cluster member"]
 fn a_cluster_changes_kind_member_by_member() {
     let plan = Plan {
         flags: SNAPSHOTS,
@@ -201,6 +205,7 @@ fn a_cluster_changes_kind_member_by_member() {
 
 /// What 3.4 leaves, ours and the reference's 3.5 take over alike.
 #[test]
+#[ignore = "needs Google's etcd 3.4 and 3.5"]
 fn a_directory_of_3_4_is_taken_over() {
     for gently in [true, false] {
         let plan = Plan {
@@ -217,12 +222,10 @@ fn a_directory_of_3_4_is_taken_over() {
             cluster.kill(0);
         }
         let (data, copy) = (cluster.dir(0), cluster.home.path().join("copy"));
-        let copied = Command::new("cp").arg("-r").args([&data, &copy]).status();
-        assert!(copied.expect("cp runs").success());
+        copy_tree(&data, &copy);
         let taken_over = [Ours, Theirs].map(|whose| {
-            std::fs::remove_dir_all(&data).expect("the member has ended");
-            let copied = Command::new("cp").arg("-r").args([&copy, &data]).status();
-            assert!(copied.expect("cp runs").success());
+            fs::remove_dir_all(&data).expect("the member has ended");
+            copy_tree(&copy, &data);
             cluster.members[0].whose = whose;
             cluster.run(0);
             cluster.settle_one(0);
@@ -243,4 +246,53 @@ fn fill_less(cluster: &Cluster) {
     let now = revision(&ask(cluster, "/v3/kv/range", json!({"key": base64("k0")})));
     let compact = json!({"revision": (now - 3).to_string(), "physical": true});
     ask(cluster, "/v3/kv/compaction", compact);
+}
+
+/// What a member serves, except its client URL, which changes with each start.
+fn contents(cluster: &Cluster) -> String {
+    let lines = look(cluster)
+        .into_iter()
+        .map(|(what, answer)| format!("{what}: {answer}\n"));
+    String::from_iter(lines).replace(
+        &format!("\"clientURLs\":[\"{}\"]", cluster.client_url(0)),
+        "CLIENT_URLS",
+    )
+}
+
+/// Puts a filled data directory into `to`, along with what its member served.
+fn leave_directory(whose: Whose, gently: bool, to: &Path) {
+    let plan = Plan {
+        flags: SNAPSHOTS,
+        ..Plan::default()
+    };
+    let mut cluster = Cluster::start(&[whose], &plan);
+    fill(&cluster, "recorded");
+    fs::write(to.join("contents.txt"), contents(&cluster)).expect("a file");
+    if gently {
+        cluster.stop(0);
+    } else {
+        cluster.kill(0);
+    }
+    copy_tree(&cluster.dir(0), &to.join("data"));
+}
+
+#[test]
+fn recorded_directories_are_taken_over() {
+    for (name, whose, gently) in [
+        ("etcd-3.4-stopped", Old, true),
+        ("etcd-3.4-killed", Old, false),
+        ("etcd-3.5-stopped", Theirs, true),
+        ("etcd-3.5-killed", Theirs, false),
+    ] {
+        let dir = testkit::archived_directory(name, &|to| leave_directory(whose, gently, to));
+        let data = format!("--data-dir={}", dir.path().join("data").display());
+        let plan = Plan {
+            flags: &[&data],
+            ..Plan::default()
+        };
+        let cluster = Cluster::start(&[Ours], &plan);
+        let expected = fs::read_to_string(dir.path().join("contents.txt")).expect("a file");
+        assert_eq!(contents(&cluster), expected, "{name}");
+        fill_less(&cluster);
+    }
 }

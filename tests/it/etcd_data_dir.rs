@@ -6,11 +6,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use serde_json::{Value, json};
+use testkit::Transcript;
 
-use crate::etcd_cluster::{Cluster, Plan, Whose, base64, eventually};
+use crate::etcd_cluster::{Cluster, Plan, SIDES, Whose, base64, eventually};
 use crate::support::{free_port, program};
 
-use Whose::{Ours, Theirs};
+use Whose::Ours;
 
 /// Few entries between raft snapshots, and quick elections.
 const FLAGS: &[&str] = &[
@@ -130,26 +131,31 @@ fn a_lost_database_does_not_pass_for_a_new_one() {
             fs::remove_dir_all(member.join("wal")).expect("a log");
         }),
     ];
-    let (mut served, mut refused) = (0, 0);
-    for (what, damage) in rows {
-        let [theirs, ours] = [Theirs, Ours].map(|whose| {
+    let starts = testkit::compare("etcd/damaged-directories", SIDES, |whose| {
+        let mut starts = Transcript::default();
+        for (what, damage) in rows {
             copy(&saved, &cluster.dir(0));
             damage(&cluster.dir(0).join("member"));
             let before = fs::read(&db).ok();
-            let start = start(&mut cluster, whose);
-            if whose == Ours && matches!(start, Start::Refuses(..)) {
-                assert!(fs::read(&db).ok() == before, "{what}: the database changed");
+            match start(&mut cluster, whose) {
+                Start::Serves(count) => starts.add(what, format!("serves {count} keys")),
+                Start::Refuses(status, level, message, error) => {
+                    assert!(
+                        whose != Ours || fs::read(&db).ok() == before,
+                        "{what}: the database changed"
+                    );
+                    let line = format!("{level} {message} {error}\n")
+                        .replace(&*cluster.dir(0).to_string_lossy(), "DIR");
+                    starts.add(what, testkit::outcome(status, "", &line));
+                }
             }
-            start
-        });
-        assert_eq!(ours, theirs, "{what}");
-        match ours {
-            Start::Serves(40) => served += 1,
-            Start::Serves(count) => panic!("{what}: {count} keys"),
-            Start::Refuses(..) => refused += 1,
         }
-    }
-    assert_eq!((served, refused), (3, 4));
+        starts
+    });
+    assert_eq!(
+        (starts.count("serves 40 keys"), starts.count("exit status")),
+        (3, 4)
+    );
 }
 
 /// Restores a snapshot for each member of a new cluster, whose log then begins elsewhere.
@@ -219,12 +225,13 @@ fn a_member_without_its_log_says_so() {
         flags: FLAGS,
         ..Plan::default()
     };
-    let mut cluster = Cluster::start(&[Ours, Theirs, Ours], &plan);
+    let mut cluster = Cluster::start(&[Ours, Whose::peer(), Ours], &plan);
     put_keys(&cluster, 5);
+    let id: u64 = cluster.id(2).parse().expect("an ID");
     cluster.stop(2);
-    let [theirs, ours] = [Theirs, Ours].map(|whose| {
+    testkit::compare("etcd/lost-log", SIDES, |whose| {
         cluster.members[2].whose = whose;
-        ["new", "existing"].map(|state| {
+        Transcript::from_iter(["new", "existing"].map(|state| {
             // A start that was refused has made none.
             let _ = fs::remove_dir_all(cluster.dir(2).join("member/wal"));
             fs::write(cluster.log_path(2), "").expect("a log");
@@ -239,10 +246,15 @@ fn a_member_without_its_log_says_so() {
             });
             // The leader's last index moves on.
             let last = last.next_back().unwrap_or(log.clone());
-            (status, last.replace(|c: char| c.is_ascii_digit(), ""))
-        })
+            let last = last
+                .replace(&format!("{id:x}"), "MEMBER")
+                .replace(|c: char| c.is_ascii_digit(), "");
+            (
+                cluster.members[2].flags.concat(),
+                testkit::outcome(status, "", &(last + "\n")),
+            )
+        }))
     });
-    assert_eq!(ours, theirs);
 }
 
 #[test]

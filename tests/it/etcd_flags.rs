@@ -3,10 +3,10 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::Path;
 use std::process::Output;
 
 use serde_json::Value;
+use testkit::Transcript;
 
 use crate::etcdctl_side_by_side::side::Side;
 
@@ -69,6 +69,7 @@ fn etcd(side: Side, words: &[String], variable: Option<(&str, &str)>) -> Output 
     command.output().expect("etcd runs")
 }
 
+/// The flags of Google's etcd.
 fn names() -> BTreeSet<String> {
     let help = etcd(Side::Theirs, &["--help".into()], None);
     let text = String::from_utf8_lossy(&help.stdout).into_owned();
@@ -110,93 +111,121 @@ fn first_line(output: &Output) -> String {
     text.lines().next().unwrap_or_default().to_owned()
 }
 
-fn fail(differences: &[String]) {
-    assert!(
-        differences.is_empty(),
-        "{} differ:\n{}",
-        differences.len(),
-        differences.join("\n")
-    );
+/// Asks both sides the questions that `questions` derives from the names of all flags.
+/// `excused` sees each question that they answer differently, then their answer and ours.
+/// Returns the reference's answers.
+fn compare(
+    name: &str,
+    questions: fn(Vec<&str>) -> Vec<String>,
+    ask: fn(Side, &str) -> String,
+    excused: fn(&str, &str, &str) -> bool,
+) -> Transcript {
+    let questions = |flags: &str| questions(flags.lines().chain([NONSENSE]).collect());
+    let theirs = testkit::recorded(name, || {
+        let flags = Vec::from_iter(names()).join("\n");
+        let mut answers = Transcript::of("all flags", &flags);
+        for question in questions(&flags) {
+            answers.add(&question, ask(Side::Theirs, &question));
+        }
+        answers
+    });
+    let mut differences = Vec::new();
+    for question in questions(theirs.answer("all flags")) {
+        let (theirs, ours) = (theirs.answer(&question), ask(Side::Ours, &question));
+        if theirs != ours && !excused(&question, theirs, &ours) {
+            differences.push(format!("{question}\n-- theirs: {theirs}\n-- ours: {ours}"));
+        }
+    }
+    assert!(differences.is_empty(), "{}", differences.join("\n"));
+    theirs
+}
+
+fn status(output: &Output) -> String {
+    testkit::outcome(output.status.code(), "", "")
 }
 
 /// The flags are read before the version is told.
 #[test]
 fn every_flag_is_known_and_read_alike() {
-    let mut differences = Vec::new();
-    let mut refused = 0;
-    for name in names().iter().map(String::as_str).chain([NONSENSE]) {
-        let words = [format!("--{name}={WRONG}"), "--version".to_owned()];
-        let [theirs, ours] = [Side::Theirs, Side::Ours].map(|side| {
-            let output = etcd(side, &words, None);
-            (output.status.code(), first_line(&output))
-        });
-        refused += i32::from(theirs.0 != Some(0));
-        if theirs != ours {
-            differences.push(format!("--{name}: theirs {theirs:?}, ours {ours:?}"));
-        }
-    }
-    assert!(refused > 20, "{refused} values were wrong");
-    fail(&differences);
+    let theirs = compare(
+        "etcd/flags",
+        |names| {
+            names
+                .iter()
+                .map(|name| format!("--{name}={WRONG}"))
+                .collect()
+        },
+        |side, flag| {
+            let output = etcd(side, &[flag.into(), "--version".into()], None);
+            format!("{}\n{}", status(&output), first_line(&output))
+        },
+        |_, _, _| false,
+    );
+    assert!(theirs.count("invalid") > 20, "{theirs}");
 }
 
-/// Ours may refuse what it can't do, if it says so by the flag's name.
-fn refused_by_name(name: &str, ours: &(Option<i32>, Vec<Note>)) -> bool {
-    let start = format!("--{name}=\"{WRONG}\" is not supported by this server: ");
-    ours.0 == Some(1)
-        && ours.1.last().is_some_and(|(_, _, error)| {
-            let reason = error.as_deref().and_then(|text| text.strip_prefix(&start));
-            reason.is_some_and(|reason| !reason.is_empty())
-        })
+fn variable(flag: &str) -> String {
+    format!("ETCD_{}", flag.to_uppercase().replace('-', "_"))
+}
+
+/// Ours may refuse a flag that it doesn't support, if it names the flag and gives a reason.
+fn refused_by_name(variable: &str, ours: &str) -> bool {
+    let name = variable["ETCD_".len()..].to_lowercase().replace('_', "-");
+    let start = format!("; --{name}=\"{WRONG}\" is not supported by this server: ");
+    let refusal = ours.lines().last().and_then(|line| line.split_once(&start));
+    refusal.is_some_and(|(_, reason)| !reason.is_empty())
 }
 
 #[test]
 fn every_variable_is_known_and_read_alike() {
-    let mut differences = Vec::new();
-    for name in names().iter().map(String::as_str).chain([NONSENSE]) {
-        let variable = format!("ETCD_{}", name.to_uppercase().replace('-', "_"));
-        let words: Vec<String> = (name != STOPPER)
-            .then(|| format!("--{STOPPER}={WRONG}"))
-            .into_iter()
-            .collect();
-        let [theirs, ours] = [Side::Theirs, Side::Ours].map(|side| {
-            let output = etcd(side, &words, Some((&variable, WRONG)));
-            (output.status.code(), notes(&output))
-        });
-        // The reference has no log without a level, and panics.
-        let panics = name == "log-level" && theirs.0 == Some(2);
-        let same = theirs == ours || panics && ours.0 == Some(1);
-        if !same && !refused_by_name(name, &ours) {
-            differences.push(format!("{variable}: theirs {theirs:?}, ours {ours:?}"));
-        }
-    }
-    fail(&differences);
+    compare(
+        "etcd/variables",
+        |names| names.into_iter().map(variable).collect(),
+        |side, name| {
+            let stopper = (name != variable(STOPPER)).then(|| format!("--{STOPPER}={WRONG}"));
+            let output = etcd(side, stopper.as_slice(), Some((name, WRONG)));
+            let mut answer = status(&output);
+            for (message, about, error) in notes(&output) {
+                let [about, error] = [about, error].map(|field| field.unwrap_or("-".into()));
+                answer += &format!("\n{message}; {about}; {error}");
+            }
+            answer
+        },
+        |name, theirs, ours| {
+            // The reference can't create a logger without a level, and panics.
+            let panics = name == "ETCD_LOG_LEVEL" && theirs.starts_with("exit status 2");
+            ours.lines().next() == Some("exit status 1") && (panics || refused_by_name(name, ours))
+        },
+    );
 }
 
 /// Whether a file with this text is refused for a value of the wrong type, which a key
 /// that is not known never has.
-fn knows(side: Side, dir: &Path, text: &str) -> Result<bool, String> {
-    let file = dir.join("conf.yaml");
-    fs::write(&file, text).expect("a file");
+fn knows(side: Side, text: &str) -> String {
+    let dir = tempfile::tempdir().expect("a directory");
+    let file = dir.path().join("conf.yaml");
+    let with_stopper = match text.starts_with(STOPPER) {
+        true => text.to_owned(),
+        false => format!("{text}{STOPPER}: {WRONG:?}\n"),
+    };
+    fs::write(&file, with_stopper).expect("a file");
     let words = ["--config-file".to_owned(), file.display().to_string()];
     let output = etcd(side, &words, None);
     let notes = notes(&output);
     let error = notes.iter().find_map(|(_, _, error)| error.clone());
     match (output.status.code(), error) {
-        (Some(1), Some(error)) if error.contains("cannot unmarshal") => Ok(true),
-        (Some(1), Some(error)) if error.contains(STOPPER) => Ok(false),
-        other => Err(format!("{other:?}: {}", first_line(&output))),
+        (Some(1), Some(error)) if error.contains("cannot unmarshal") => "known".into(),
+        (Some(1), Some(error)) if error.contains(STOPPER) => "ignored".into(),
+        other => panic!("{text}: {other:?}: {}", first_line(&output)),
     }
 }
 
-#[test]
-fn every_key_of_the_file_is_known() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let top = names();
-    let top = top.iter().map(String::as_str);
+/// A configuration file for each key.
+fn files(flags: Vec<&str>) -> Vec<String> {
     let sections = KEYS.iter().take(3).map(|key| (*key, "text"));
-    let mut texts: Vec<String> = top
+    let mut texts: Vec<String> = flags
+        .into_iter()
         .chain(KEYS.iter().copied().skip(3))
-        .chain([NONSENSE])
         .map(|key| (key, NESTED))
         .chain(sections)
         .map(|(key, value)| format!("{key}: {value}\n"))
@@ -207,20 +236,11 @@ fn every_key_of_the_file_is_known() {
                 .map(|key| format!("{section}:\n  {key}: {NESTED}\n")),
         );
     }
-    let mut differences = Vec::new();
-    let mut known = 0;
-    for text in &texts {
-        let with_stopper = match text.starts_with(STOPPER) {
-            true => text.clone(),
-            false => format!("{text}{STOPPER}: {WRONG:?}\n"),
-        };
-        let [theirs, ours] =
-            [Side::Theirs, Side::Ours].map(|side| knows(side, dir.path(), &with_stopper));
-        known += i32::from(theirs == Ok(true));
-        if theirs != ours || theirs.is_err() {
-            differences.push(format!("{text:?}: theirs {theirs:?}, ours {ours:?}"));
-        }
-    }
-    assert!(known > 80, "{known} keys are known");
-    fail(&differences);
+    texts
+}
+
+#[test]
+fn every_key_of_the_file_is_known() {
+    let theirs = compare("etcd/config-keys", files, knows, |_, _, _| false);
+    assert!(theirs.count("known") > 80, "{theirs}");
 }

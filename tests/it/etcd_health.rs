@@ -12,9 +12,9 @@ use wire::healthpb::{
     health_client::HealthClient,
 };
 
-use crate::etcd_cluster::{Cluster, Plan, Whose, eventually};
+use testkit::Transcript;
 
-const SIDES: [Whose; 2] = [Whose::Theirs, Whose::Ours];
+use crate::etcd_cluster::{Cluster, Plan, SIDES, eventually};
 
 /// The server as a whole, services that a server of gRPC has, and one that nobody has.
 const SERVICES: [&str; 4] = ["", "etcdserverpb.KV", "grpc.health.v1.Health", "nonsense"];
@@ -81,7 +81,7 @@ async fn watch(
 }
 
 /// What a member says of each service, to both methods.
-fn answers(cluster: &Cluster, at: usize) -> Vec<String> {
+fn answers(cluster: &Cluster, at: usize) -> String {
     block(async {
         let mut client = client(cluster, at).await;
         let mut found = Vec::new();
@@ -98,7 +98,7 @@ fn answers(cluster: &Cluster, at: usize) -> Vec<String> {
                 ));
             }
         }
-        found
+        found.join("\n")
     })
 }
 
@@ -126,9 +126,9 @@ fn counted(cluster: &Cluster, at: usize) -> Vec<String> {
 
 #[test]
 fn a_member_that_is_well_or_raised_an_alarm_is_told_alike() {
-    let seen = SIDES.map(|whose| {
+    let seen = testkit::compare("etcd/health-alarms", SIDES, |whose| {
         let cluster = Cluster::start(&[whose], &Plan::default());
-        let mut seen = vec![("well", answers(&cluster, 0))];
+        let mut seen = Transcript::of("healthy", answers(&cluster, 0));
         // A stream that its client ends is counted when the server sees it.
         let all = format!(" {}", 2 * SERVICES.len());
         let counted = eventually("the ends of the streams", || {
@@ -140,26 +140,25 @@ fn a_member_that_is_well_or_raised_an_alarm_is_told_alike() {
             let told = counted.join("\n");
             done.then_some(counted).ok_or(told)
         });
-        seen.push(("counted", counted));
+        seen.add_lines("metrics", counted);
         for alarm in ["NOSPACE", "CORRUPT"] {
             let id = cluster.id(0);
             let raise = json!({"action": "ACTIVATE", "memberID": id, "alarm": alarm});
             let raised = cluster.endpoint(0).post("/v3/maintenance/alarm", &raise);
             raised.expect("an alarm");
-            seen.push((alarm, answers(&cluster, 0)));
+            seen.add(alarm, answers(&cluster, 0));
         }
         seen
     });
-    assert_eq!(seen[0], seen[1], "theirs, ours");
     assert!(
-        seen[0][0].1[0].contains("SERVING; watched: SERVING"),
-        "{seen:?}"
+        seen.answer("healthy").contains("SERVING; watched: SERVING"),
+        "{seen}"
     );
 }
 
 #[test]
 fn a_member_without_a_leader_is_told_alike() {
-    let seen = SIDES.map(|whose| {
+    let seen = testkit::compare("etcd/health-no-leader", SIDES, |whose| {
         let mut cluster = Cluster::start(&[whose; 3], &Plan::default());
         let (ended, goes_on) = block(async {
             let mut client = client(&cluster, 0).await;
@@ -186,15 +185,18 @@ fn a_member_without_a_leader_is_told_alike() {
             let leader = &status["leader"];
             leader.is_null().then_some(()).ok_or(leader.to_string())
         });
-        (ended, goes_on, answers(&cluster, 0))
+        Transcript::from_iter([
+            ("open watch that needs a leader", ended),
+            ("other open watch", goes_on),
+            ("new calls", answers(&cluster, 0)),
+        ])
     });
-    assert_eq!(seen[0], seen[1], "theirs, ours");
-    assert!(seen[0].2[1].contains("no leader"), "{seen:?}");
+    assert!(seen.answer("new calls").contains("no leader"), "{seen}");
 }
 
 #[test]
 fn a_learner_is_told_alike() {
-    let seen = SIDES.map(|whose| {
+    let seen = testkit::compare("etcd/health-learner", SIDES, |whose| {
         let mut cluster = Cluster::start(&[whose], &Plan::default());
         let learner = cluster.add(0, whose, true);
         eventually("a learner that has caught up", || {
@@ -205,10 +207,9 @@ fn a_learner_is_told_alike() {
             let knows = status["isLearner"] == true && status["leader"].is_string();
             knows.then_some(()).ok_or(status.to_string())
         });
-        answers(&cluster, learner)
+        Transcript::of("learner", answers(&cluster, learner))
     });
-    assert_eq!(seen[0], seen[1], "theirs, ours");
-    assert!(seen[0][0].contains("not supported for learner"), "{seen:?}");
+    seen.assert_contains("not supported for learner");
 }
 
 /// The lines of the log about the service. The reference has one such service for each
@@ -229,7 +230,7 @@ fn notes(cluster: &Cluster) -> Vec<String> {
 #[test]
 fn a_defragmentation_is_told_alike() {
     for flag in ["true", "false"] {
-        let seen = SIDES.map(|whose| {
+        let seen = testkit::compare(&format!("etcd/health-defrag-{flag}"), SIDES, |whose| {
             let flag = format!("--experimental-stop-grpc-service-on-defrag={flag}");
             let flags: &[&str] = &[&flag];
             let cluster = Cluster::start(
@@ -259,10 +260,12 @@ fn a_defragmentation_is_told_alike() {
                 defragmented.expect("a defragmentation");
                 statuses
             });
-            (statuses, notes(&cluster))
+            Transcript::from_iter([
+                ("watch", statuses.join("\n")),
+                ("log", notes(&cluster).join("\n")),
+            ])
         });
-        assert_eq!(seen[0], seen[1], "theirs, ours");
-        let said = ["SERVING", "NOT_SERVING", "SERVING"];
-        assert_eq!(flag == "true", seen[0].0 == said, "{seen:?}");
+        let paused = seen.answer("watch") == "SERVING\nNOT_SERVING\nSERVING";
+        assert_eq!(flag == "true", paused, "{seen}");
     }
 }

@@ -6,6 +6,7 @@ use std::net::TcpStream;
 use std::time::Duration;
 
 use serde_json::json;
+use testkit::Transcript;
 
 use crate::etcd_cluster::{Endpoint, base64};
 use crate::etcdctl_side_by_side::Member;
@@ -214,21 +215,12 @@ fn metrics(side: Side) -> String {
     let endpoint = format!("127.0.0.1:{}", member.client);
     let saved = member.dir.path().join("saved").display().to_string();
     let ask = |words: &[&str], input: &str| {
-        use std::process::Stdio;
-        let mut process = Side::Theirs
-            .program("etcdctl")
+        let output = assert_cmd::Command::from_std(Side::peer().program("etcdctl"))
             .args(["--endpoints", &endpoint])
             .args(words)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .spawn()
-            .expect("etcdctl starts");
-        let mut pipe = process.stdin.take().expect("a pipe");
-        // A command that reads nothing may have closed it.
-        let _ = pipe.write_all(input.as_bytes());
-        drop(pipe);
-        let output = process.wait_with_output().expect("etcdctl ends");
+            .write_stdin(input)
+            .output()
+            .expect("etcdctl runs");
         (
             output.status.success(),
             String::from_utf8_lossy(&output.stdout).into_owned(),
@@ -290,10 +282,30 @@ fn samples(text: &str) -> BTreeMap<String, &str> {
     lines.filter_map(sample).collect()
 }
 
+/// Whether a sample counts one of [`CALLS`]. The reference has a series for every status
+/// that a call could end with, most of them zero.
+fn counts_calls(name: &str, value: &str) -> bool {
+    name.starts_with("grpc_server_") && value != "0" && CALLS.iter().any(|call| name.contains(call))
+}
+
+/// The reference's metrics, without the samples that vary between runs.
+fn reference_metrics() -> Transcript {
+    let is_compared = |line: &&str| match sample(line) {
+        Some((name, value)) if !line.starts_with('#') => {
+            EQUAL.contains(&name.as_str()) || counts_calls(&name, value)
+        }
+        _ => line.starts_with("# TYPE "),
+    };
+    let all = metrics(Side::Theirs);
+    let lines: Vec<_> = all.lines().filter(is_compared).collect();
+    Transcript::of("GET /metrics", lines.join("\n"))
+}
+
 #[test]
 fn metrics_have_the_references_names_and_numbers() {
-    let [theirs, ours] = [Side::Theirs, Side::Ours].map(metrics);
-    let (known, have) = (types(&theirs), types(&ours));
+    let recorded = testkit::recorded("etcd/metrics", reference_metrics);
+    let (theirs, ours) = (recorded.answer("GET /metrics"), metrics(Side::Ours));
+    let (known, have) = (types(theirs), types(&ours));
     let excused = |name: &str| {
         EXCEPTIONS
             .iter()
@@ -313,19 +325,16 @@ fn metrics_have_the_references_names_and_numbers() {
             wrong.insert(format!("{prefix}: an exception of nothing"));
         }
     }
-    let (their, our) = (samples(&theirs), samples(&ours));
+    let (their, our) = (samples(theirs), samples(&ours));
     for name in EQUAL {
         let (a, b) = (their.get(*name), our.get(*name));
         if a.is_none() || number(a) != number(b) {
             wrong.insert(format!("{name}: theirs {a:?}, ours {b:?}"));
         }
     }
-    // The reference has a series for every end that a call could come to.
-    let counted = their.iter().filter(|(name, value)| {
-        name.starts_with("grpc_server_")
-            && **value != "0"
-            && CALLS.iter().any(|call| name.contains(call))
-    });
+    let counted = their
+        .iter()
+        .filter(|(name, value)| counts_calls(name, value));
     let mut compared = 0;
     for (name, value) in counted {
         compared += 1;

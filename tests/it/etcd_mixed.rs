@@ -132,6 +132,7 @@ fn leases(cluster: &Cluster) {
 }
 
 #[test]
+#[ignore = "needs Google's etcd as a cluster member"]
 fn whoever_leads_all_agree() {
     for cast in CASTS {
         let cluster = Cluster::start(&cast, &Plan::default());
@@ -148,6 +149,7 @@ fn whoever_leads_all_agree() {
 }
 
 #[test]
+#[ignore = "needs Google's etcd as a cluster member"]
 fn the_loss_of_any_one_is_survived_and_made_up_for_by_snapshot() {
     for cast in CASTS {
         let plan = Plan {
@@ -174,6 +176,7 @@ fn the_loss_of_any_one_is_survived_and_made_up_for_by_snapshot() {
 
 /// The snapshot says what was to be compacted; nobody tells its receiver again.
 #[test]
+#[ignore = "needs Google's etcd as a cluster member"]
 fn a_compaction_on_its_way_is_finished_by_who_got_it_in_a_snapshot() {
     for first in [Ours, Theirs] {
         let flags = [SNAPSHOTS, &["--experimental-compaction-batch-limit=1"]].concat();
@@ -202,6 +205,7 @@ fn a_compaction_on_its_way_is_finished_by_who_got_it_in_a_snapshot() {
 }
 
 #[test]
+#[ignore = "needs Google's etcd as a cluster member"]
 fn newcomers_of_either_kind_join_by_snapshot_are_promoted_moved_and_removed() {
     for (first, newcomers) in [(Ours, [Theirs, Ours]), (Theirs, [Ours, Theirs])] {
         let plan = Plan {
@@ -282,6 +286,7 @@ fn newcomers_of_either_kind_join_by_snapshot_are_promoted_moved_and_removed() {
 }
 
 #[test]
+#[ignore = "needs Google's etcd as a cluster member"]
 fn peers_of_both_kinds_demand_certificates_of_each_other() {
     for cast in CASTS {
         let plan = Plan {

@@ -13,6 +13,7 @@ use std::time::Duration;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName};
 use serde_json::{Value, json};
+use testkit::Transcript;
 
 use crate::etcd_cluster::{Certificates, Cluster, PATIENCE, Plan, Whose, eventually};
 use crate::support::{free_port, program, reference};
@@ -32,7 +33,7 @@ impl Drop for Ending {
 
 #[test]
 fn systemd_is_told_when_a_member_is_ready() {
-    for whose in [Ours, Theirs] {
+    for whose in [Ours, Whose::peer()] {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join("notify");
         let socket = UnixDatagram::bind(&path).expect("a socket");
@@ -81,7 +82,7 @@ fn what_operators_look_for_is_in_the_log() {
         flags: &["--snapshot-count=3"],
         ..Plan::default()
     };
-    let [theirs, ours] = [Theirs, Ours].map(|whose| {
+    let messages = |whose| {
         let mut cluster = Cluster::start(&[whose], &plan);
         eventually("a cluster version", || {
             let log = cluster.log(0);
@@ -101,13 +102,16 @@ fn what_operators_look_for_is_in_the_log() {
             line["logger"].is_null().then_some(message)
         });
         lines.collect::<BTreeSet<String>>()
+    };
+    let theirs = testkit::recorded("etcd/log-messages", || {
+        let mut theirs = messages(Theirs);
+        assert!(theirs.len() > 30, "{theirs:?}");
+        theirs.retain(|message| !OTHERWISE.contains(&message.as_str()));
+        Transcript::of("messages", Vec::from_iter(theirs).join("\n"))
     });
-    let missing: Vec<_> = theirs
-        .difference(&ours)
-        .filter(|message| !OTHERWISE.contains(&message.as_str()))
-        .collect();
+    let (theirs, ours) = (theirs.answer("messages").lines(), messages(Ours));
+    let missing: Vec<_> = theirs.filter(|message| !ours.contains(*message)).collect();
     assert!(missing.is_empty(), "{missing:?}");
-    assert!(theirs.len() > 30, "{theirs:?}");
 }
 
 /// With the certificate that the member has made for itself, and with the other side's,
@@ -115,7 +119,7 @@ fn what_operators_look_for_is_in_the_log() {
 #[test]
 fn members_make_themselves_certificates() {
     let dir = tempfile::tempdir().expect("a directory");
-    for (first, second) in [(Ours, Theirs), (Theirs, Ours)] {
+    for (first, second) in [(Ours, Whose::peer()), (Whose::peer(), Ours)] {
         let data = dir.path().join(format!("{first:?}"));
         for whose in [first, second] {
             let (client, peer) = (free_port(), free_port());
@@ -138,7 +142,7 @@ fn members_make_themselves_certificates() {
                 .stderr(Stdio::null())
                 .spawn();
             let _process = Ending(process.expect("etcd starts"));
-            for reads in [Ours, Theirs] {
+            for reads in [Ours, Whose::peer()] {
                 let mut etcdctl = match reads {
                     Ours => Command::new(program()),
                     _ => Command::new(reference("3.5/etcdctl")),
@@ -187,7 +191,7 @@ fn certificates_that_were_renewed_are_shown_without_a_restart() {
         secure: true,
         ..Plan::default()
     };
-    let mut cluster = Cluster::start(&[Ours, Theirs, Ours], &plan);
+    let mut cluster = Cluster::start(&[Ours, Whose::peer(), Ours], &plan);
     let certificates = cluster.certificates.as_ref().expect("a secure cluster");
     let on_disk =
         || CertificateDer::from_pem_file(certificates.path("member.crt")).expect("a certificate");
@@ -279,6 +283,7 @@ fn said(whose: Whose, route: &str, flags: &[&str]) -> Vec<Value> {
 }
 
 #[test]
+#[ignore = "needs `ip` and Google's etcd"]
 fn the_machines_own_host_is_advertised_alike() {
     let link = "ip link add d0 type veth peer name d1; ip link set d0 up; ip link set d1 up";
     let route = format!(

@@ -1,9 +1,9 @@
-//! Compares `etcdctl` and `etcdutl` with Google's: the same command lines must give the same
-//! standard output, standard error and exit status.
+//! Our `etcdctl` and `etcdutl` against Google's, live or recorded: the same command lines
+//! must give the same standard output, standard error and exit status.
 //!
-//! Each side has its own member of Google's etcd, so rows can change state. IDs, ports, times and
-//! durations are masked. To add a row, add a line to one of the tables: environment variables, the
-//! command line, and after `<<<` its standard input.
+//! Each side gets its own member (Google's in live mode, ours otherwise), so rows may change
+//! data. IDs, ports, times and durations are masked. A row is a line in one of the tables:
+//! variables, the command line and, after `<<<`, its standard input.
 //!
 //! For help texts, only names and defaults are compared, not descriptions.
 
@@ -21,13 +21,15 @@ mod words;
 
 use std::fs;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
-use crate::support::free_port;
+use testkit::Transcript;
+
+use crate::support::{copy_tree, free_port};
 use rows::{DOWN, FILES, MISTAKES, RESTORED, TALK, TLS};
 
-use side::{Context, Row, Seen, Side, reference, varint};
+use side::{Context, Row, SIDES, Seen, Side, portable, varint};
 use users::{USERS, USERS_DOWN};
 
 /// Nothing is committed but where the server must. Between commits that come by the
@@ -46,7 +48,7 @@ pub struct Member {
 
 impl Member {
     fn start(more: &[&str]) -> Self {
-        Self::start_as(Side::Theirs, more)
+        Self::start_as(Side::peer(), more)
     }
 
     /// A member that one side's `etcd` serves, and whose ids have all 16 digits. They follow from its port, and Go prints
@@ -139,7 +141,7 @@ impl Member {
 
     /// What differs between two members, with what is put in its place.
     fn masks(&self) -> Vec<(String, &'static str)> {
-        let output = Side::Theirs
+        let output = Side::peer()
             .program("etcdctl")
             .args([
                 "--endpoints",
@@ -150,7 +152,7 @@ impl Member {
                 "json",
             ])
             .output()
-            .expect("the reference's etcdctl runs");
+            .expect("etcdctl runs");
         let text = String::from_utf8_lossy(&output.stdout);
         let number = |name: &str| -> u64 {
             let at = text
@@ -209,70 +211,69 @@ fn run_until_heard(context: &Context, side: Side, row: &Row, before: &[&str]) ->
     seen
 }
 
-/// Runs all rows of a table on both sides; fails with all differences at once.
-fn compare(table: &str, theirs: &Context, ours: &Context, before: [&[&str]; 2]) {
-    let mut differences = Vec::new();
-    let mut count = 0;
-    for line in table.lines().filter(|line| !line.trim().is_empty()) {
-        let row = Row::parse(line);
-        let a = run_until_heard(theirs, Side::Theirs, &row, before[0]);
-        let b = run_until_heard(ours, Side::Ours, &row, before[1]);
-        count += 1;
-        if a != b {
-            differences.push(format!("$ {line}\n  theirs: {a:?}\n  ours:   {b:?}"));
-        }
-    }
-    assert!(
-        differences.is_empty(),
-        "{} of {count} rows differ:\n{}",
-        differences.len(),
-        differences.join("\n")
-    );
+/// Runs all rows of a table with one side's programs; `before` are flags for `etcdctl`.
+pub fn run_table(table: &str, context: &Context, side: Side, before: &[&str]) -> Transcript {
+    let lines = table.lines().filter(|line| !line.trim().is_empty());
+    lines
+        .map(|line| {
+            (
+                line,
+                run_until_heard(context, side, &Row::parse(line), before),
+            )
+        })
+        .collect()
+}
+
+/// The same, with `member` as the endpoint.
+fn run_table_at(member: &Member, table: &str, context: &Context, side: Side) -> Transcript {
+    let endpoint = format!("127.0.0.1:{}", member.client);
+    run_table(table, context, side, &["--endpoints", &endpoint])
+}
+
+/// Compares both sides' runs of a scenario, recorded as `fixtures/etcdctl/NAME.txt`.
+#[track_caller]
+fn compare(name: &str, run: impl FnMut(Side) -> Transcript) -> Transcript {
+    testkit::compare_masked(&format!("etcdctl/{name}"), portable, SIDES, run)
+}
+
+/// Compares a table that needs no server.
+fn compare_offline(name: &str, table: &str) {
+    compare(name, |side| {
+        let dir = tempfile::tempdir().expect("a directory");
+        run_table(table, &Context::new(dir.path()), side, &[])
+    });
 }
 
 #[test]
 fn mistakes_are_told_in_the_same_words() {
-    let dirs = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
-    let [theirs, ours] = dirs.each_ref().map(|dir| Context::new(dir.path()));
-    compare(MISTAKES, &theirs, &ours, [&[], &[]]);
+    compare_offline("mistakes", MISTAKES);
 }
 
 /// A context for rows that talk to `member`.
-pub fn beside(member: &Member, closed: u16) -> Context {
+pub fn beside(member: &Member) -> Context {
     let mut context = Context::new(member.dir.path());
     context.words.push(("CLIENT", member.client.to_string()));
-    context.words.push(("CLOSED", closed.to_string()));
+    context.name_port(":CLOSED", free_port());
     context.masks.extend(member.masks());
     context
 }
 
 #[test]
 fn a_conversation_reads_the_same() {
-    compare_talk(TALK, &[]);
+    compare_talk("conversation", TALK, &[]);
 }
 
-/// Runs a table with a member of the reference for each side, which have these flags, too.
-fn compare_talk(table: &str, more: &[&str]) -> [Member; 2] {
-    let members = [(); 2].map(|()| Member::start(&[&[UNHURRIED], more].concat()));
-    let [theirs, ours] = members.each_ref().map(|member| beside(member, 1));
-    let endpoints = members
-        .each_ref()
-        .map(|member| format!("127.0.0.1:{}", member.client));
-    compare(
-        table,
-        &theirs,
-        &ours,
-        [
-            &["--endpoints", &endpoints[0]],
-            &["--endpoints", &endpoints[1]],
-        ],
-    );
-    members
+/// Compares a table, for which each side gets a new member with these extra flags.
+fn compare_talk(name: &str, table: &str, more: &[&str]) -> Transcript {
+    compare(name, |side| {
+        let member = Member::start(&[&[UNHURRIED], more].concat());
+        run_table_at(&member, table, &beside(&member), side)
+    })
 }
 
 #[test]
 fn users_and_roles_read_the_same() {
-    compare_talk(USERS, &[]);
+    compare_talk("users", USERS, &[crate::etcd_auth::CHEAP]);
 }
 
 /// Every command in every format, also those that a command does not have.
@@ -296,7 +297,7 @@ fn every_format_reads_the_same() {
         })
     });
     let table: String = std::iter::once(before.to_owned()).chain(rows).collect();
-    compare_talk(&table, &[]);
+    compare_talk("formats", &table, &[]);
 }
 
 /// The help of every command, asked for in both ways, has the same names and defaults.
@@ -312,38 +313,35 @@ fn help_has_the_same_skeleton() {
         rows.collect()
     };
     let table = lines("etcdctl", words::CTL) + &lines("etcdutl", words::UTL);
-    let dirs = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
-    let [theirs, ours] = dirs.each_ref().map(|dir| Context::new(dir.path()));
-    compare(&table, &theirs, &ours, [&[], &[]]);
+    compare_offline("help", &table);
 }
 
 #[test]
 fn words_are_completed_the_same() {
-    let dirs = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
-    let [theirs, ours] = dirs.each_ref().map(|dir| Context::new(dir.path()));
-    compare(words::COMPLETIONS, &theirs, &ours, [&[], &[]]);
+    compare_offline("completion", words::COMPLETIONS);
 }
 
 #[test]
 fn nobody_to_log_in_at_is_told_in_the_same_words() {
     let member = Member::start(&[]);
-    let context = beside(&member, free_port());
+    let context = beside(&member);
     let short: &[&str] = &["--command-timeout=400ms"];
-    compare(USERS_DOWN, &context, &context, [short, short]);
+    compare("unreachable-login", |side| {
+        run_table(USERS_DOWN, &context, side, short)
+    });
 }
 
 /// A lease of each side's own member.
 #[test]
 fn leases_read_the_same() {
-    let members = [Member::start(&[]), Member::start(&[])];
-    let contexts = members.each_ref().map(|member| {
-        let mut context = beside(member, 1);
-        let output = Side::Theirs
+    let with_lease = |member: &Member| {
+        let mut context = beside(member);
+        let output = Side::peer()
             .program("etcdctl")
             .args(["--endpoints", &format!("127.0.0.1:{}", member.client)])
             .args(["lease", "grant", "5000", "-w", "json"])
             .output()
-            .expect("the reference's etcdctl runs");
+            .expect("etcdctl runs");
         let text = String::from_utf8_lossy(&output.stdout);
         let digits = text.split("\"ID\":").nth(1).expect("an ID");
         let id: u64 = digits
@@ -358,10 +356,7 @@ fn leases_read_the_same() {
         context.masks.push((format!("{id:x}"), "LEASEX"));
         context.masks.push((varint(id), "LEASEV"));
         context
-    });
-    let endpoints = members
-        .each_ref()
-        .map(|member| format!("127.0.0.1:{}", member.client));
+    };
     let commands = [
         "put k v --lease=LEASE",
         "get k",
@@ -378,46 +373,37 @@ fn leases_read_the_same() {
         }
     }
     table.push_str("etcdctl lease revoke LEASE -w json\netcdctl get k\netcdctl lease grant 0\netcdctl lease grant -- -1\netcdctl lease grant 9999999999\n");
-    let [theirs, ours] = contexts;
-    compare(
-        &table,
-        &theirs,
-        &ours,
-        [
-            &["--endpoints", &endpoints[0]],
-            &["--endpoints", &endpoints[1]],
-        ],
-    );
+    compare("leases", |side| {
+        let member = Member::start(&[]);
+        run_table_at(&member, &table, &with_lease(&member), side)
+    });
 }
 
 /// Nothing but the reference on one side, nothing but ours on the other.
 #[test]
+#[ignore = "needs Google's etcd; without it, this is `a_conversation_reads_the_same`"]
 fn a_conversation_with_our_own_member_reads_the_same() {
-    let members = [Side::Theirs, Side::Ours].map(|side| Member::start_as(side, &[]));
-    let [theirs, ours] = members.each_ref().map(|member| Context {
-        engines_differ: true,
-        ..beside(member, 1)
+    let [theirs, ours] = SIDES.map(|side| {
+        let member = Member::start_as(side, &[]);
+        let context = Context {
+            engines_differ: true,
+            ..beside(&member)
+        };
+        run_table_at(&member, TALK, &context, side)
     });
-    let endpoints = members
-        .each_ref()
-        .map(|member| format!("127.0.0.1:{}", member.client));
-    compare(
-        TALK,
-        &theirs,
-        &ours,
-        [
-            &["--endpoints", &endpoints[0]],
-            &["--endpoints", &endpoints[1]],
-        ],
-    );
+    ours.assert_matches(&theirs);
 }
 
 #[test]
 fn dead_ends_are_told_in_the_same_words() {
-    let member = Member::start(&[]);
-    let context = beside(&member, free_port());
-    let short: &[&str] = &["--command-timeout=400ms"];
-    compare(DOWN, &context, &context, [short, short]);
+    compare("unreachable", |side| {
+        let member = Member::start(&[]);
+        let mut context = beside(&member);
+        context
+            .masks
+            .push((format!("tcp/{}", member.client), "tcp/CLIENT"));
+        run_table(DOWN, &context, side, &["--command-timeout=400ms"])
+    });
 }
 
 /// An authority with a way to sign.
@@ -482,18 +468,45 @@ fn certificates_are_judged_in_the_same_words() {
     );
     let (expired, named) = (start("expired", &[]), start("named", &[]));
     let mut context = Context::new(path);
-    for (word, member) in [("GOOD", &good), ("EXPIRED", &expired), ("NAMED", &named)] {
-        context.words.push((word, member.client.to_string()));
+    for (mask, member) in [(":GOOD", &good), (":EXPIRED", &expired), (":NAMED", &named)] {
+        context.name_port(mask, member.client);
     }
+    context.name_port(":PEER", good.peer);
+    context
+        .masks
+        .push((good.ids()[0][..16].to_owned(), "MEMBERX"));
     let short: &[&str] = &["--command-timeout=600ms"];
-    compare(TLS, &context, &context, [short, short]);
+    compare("tls", |side| run_table(TLS, &context, side, short));
 }
 
-/// A watch while keys change, in each format.
+/// What a watch prints while keys change.
+fn watched(side: Side, member: &Member, more: &[&str]) -> Seen {
+    let mut watch = side
+        .program("etcdctl")
+        .args(["--endpoints", &format!("127.0.0.1:{}", member.client)])
+        .args(["watch", "k", "--prefix", "--prev-kv"])
+        .args(more)
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .expect("the program starts");
+    std::thread::sleep(Duration::from_millis(700));
+    for change in ["put k1 v", "put other v", "put k2 w", "del k1", "del k2"] {
+        offline::ctl(member, &Vec::from_iter(change.split(' ')));
+    }
+    std::thread::sleep(Duration::from_millis(500));
+    watch.kill().expect("the watch still runs");
+    let seen = beside(member).seen(&watch.wait_with_output().expect("the watch ends"));
+    match more {
+        ["-w", "table"] => assert!(seen.stderr.contains("not supported"), "{seen}"),
+        _ => assert!(!seen.stdout.is_empty(), "{seen}"),
+    }
+    seen
+}
+
 #[test]
 fn watches_read_the_same() {
-    let members = [Member::start(&[]), Member::start(&[])];
-    for more in [
+    let formats = [
         &[][..],
         &["-w", "json"],
         &["-w", "fields"],
@@ -501,73 +514,26 @@ fn watches_read_the_same() {
         &["-w", "protobuf"],
         &["--hex"],
         &["--", "sh", "-c", "env | grep ^ETCD_ | sort"],
-    ] {
-        let mut seen = Vec::new();
-        for (member, side) in members.iter().zip([Side::Theirs, Side::Ours]) {
-            let endpoint = format!("127.0.0.1:{}", member.client);
-            let mut watch = side
-                .program("etcdctl")
-                .args([
-                    "--endpoints",
-                    &endpoint,
-                    "watch",
-                    "k",
-                    "--prefix",
-                    "--prev-kv",
-                ])
-                .args(more)
-                .stdout(Stdio::piped())
-                .stderr(Stdio::piped())
-                .spawn()
-                .expect("the program starts");
-            std::thread::sleep(Duration::from_millis(700));
-            for change in [
-                &["put", "k1", "v"][..],
-                &["put", "other", "v"],
-                &["put", "k2", "w"],
-                &["del", "k1"],
-                &["del", "k2"],
-            ] {
-                let output = Side::Theirs
-                    .program("etcdctl")
-                    .args(["--endpoints", &endpoint])
-                    .args(change)
-                    .output();
-                assert!(
-                    output
-                        .expect("the reference's etcdctl runs")
-                        .status
-                        .success()
-                );
-            }
-            std::thread::sleep(Duration::from_millis(500));
-            watch.kill().expect("the watch runs still");
-            seen.push(beside(member, 1).seen(&watch.wait_with_output().expect("the watch ends")));
-        }
-        assert_eq!(seen[0], seen[1], "watch {more:?}");
-        match more {
-            ["-w", "table"] => assert!(seen[0].stderr.contains("not supported"), "{seen:?}"),
-            _ => assert!(!seen[0].stdout.is_empty(), "{seen:?}"),
-        }
-    }
+    ];
+    compare("watch", |side| {
+        let member = Member::start(&[]);
+        let watch = |more| (format!("watch {more:?}"), watched(side, &member, more));
+        formats.into_iter().map(watch).collect()
+    });
 }
 
-/// The files that the rows of [`FILES`] name.
-fn files(dir: &Path, member: &Member) {
+/// Saves a snapshot of a member, and copies its database.
+fn save_databases(dir: &Path) {
+    let member = Member::start(&[]);
     let endpoint = format!("127.0.0.1:{}", member.client);
     for n in 0..40 {
         let put = [format!("/registry/pods/default/p{n}"), "v".repeat(100)];
-        let output = Side::Theirs
+        let output = Side::peer()
             .program("etcdctl")
             .args(["--endpoints", &endpoint, "put"])
             .args(put)
             .output();
-        assert!(
-            output
-                .expect("the reference's etcdctl runs")
-                .status
-                .success()
-        );
+        assert!(output.expect("etcdctl runs").status.success());
     }
     let saved = Side::Ours
         .program("etcdctl")
@@ -581,6 +547,10 @@ fn files(dir: &Path, member: &Member) {
         dir.join("live.db"),
     )
     .unwrap();
+}
+
+/// Adds the other files that the rows of [`FILES`] name.
+fn add_damaged_files(dir: &Path) {
     fs::write(dir.join("text.db"), "hi\n").unwrap();
     fs::write(dir.join("empty.db"), "").unwrap();
     let noise: Vec<u8> = (0..65_536u32)
@@ -620,87 +590,58 @@ fn list_a_free_page_twice(from: &Path, to: &Path) {
     raw.write_page(meta.freelist, &list.data).unwrap();
 }
 
+/// Runs [`FILES`] in a copy of `source`, and describes the files that it leaves there.
+fn work_on_files(side: Side, source: &Path) -> (Transcript, tempfile::TempDir) {
+    let dir = tempfile::tempdir().unwrap();
+    copy_tree(&source.join("."), dir.path());
+    let context = Context::new(dir.path());
+    let mut seen = run_table(FILES, &context, side, &[]);
+    let read = |file: &str| fs::read(dir.path().join(file)).unwrap();
+    for (data, wal) in RESTORED {
+        let line = format!("etcdutl snapshot status {data}/member/snap/db -w json");
+        seen.add(&line, context.run(Side::peer(), &Row::parse(&line), &[]));
+        let segment = format!("{wal}/{FIRST_SEGMENT}");
+        seen.add(&segment, testkit::digest(&read(&segment)));
+    }
+    // A failed restore leaves nothing behind, except a copy of the file that it refused.
+    assert!(side == Side::Theirs || !dir.path().join("new").exists());
+    for refused in ["new1", "new2", "new3", "twice"] {
+        assert!(!dir.path().join(refused).join("member/wal").exists());
+        let copy = format!("{refused}/member/snap/db");
+        seen.add(&copy, testkit::digest(&read(&copy)));
+    }
+    (seen, dir)
+}
+
 #[test]
 fn files_are_read_and_made_the_same() {
+    let source = testkit::archived_directory("snapshot", &save_databases);
+    add_damaged_files(source.path());
+    testkit::compare("etcdutl/files", SIDES, |side| {
+        let (seen, dir) = work_on_files(side, source.path());
+        assert_served(&dir.path().join("restored"));
+        seen
+    });
+}
+
+#[test]
+#[ignore = "needs Google's programs to open our files"]
+fn a_snapshot_saved_by_our_etcdctl_is_read_the_same() {
     let source = tempfile::tempdir().unwrap();
-    let dirs = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
-    {
-        let member = Member::start(&[]);
-        files(source.path(), &member);
-    }
-    for dir in &dirs {
-        let copied = Command::new("cp")
-            .arg("-r")
-            .arg(source.path().join("."))
-            .arg(dir.path())
-            .status();
-        assert!(copied.unwrap().success());
-    }
-    let [theirs, ours] = dirs.each_ref().map(|dir| Context::new(dir.path()));
-    compare(FILES, &theirs, &ours, [&[], &[]]);
-    for (data, wal) in RESTORED {
-        let [a, b] = dirs.each_ref().map(|dir| {
-            let row = Row::parse(&format!(
-                "etcdutl snapshot status {data}/member/snap/db -w json"
-            ));
-            Context::new(dir.path()).run(Side::Theirs, &row, &[])
-        });
-        assert_eq!(a, b, "{data}");
-        let [a, b] = dirs
-            .each_ref()
-            .map(|dir| fs::read(dir.path().join(wal).join(FIRST_SEGMENT)).unwrap());
-        assert!(a == b, "the logs of {data} differ");
-    }
-    // Nothing stays where a restore failed, but for copies of what was refused.
-    assert!(!dirs[1].path().join("new").exists());
-    for refused in ["new1", "new2", "new3", "twice"] {
-        let [theirs, ours] = dirs.each_ref().map(|dir| {
-            let member = dir.path().join(refused).join("member");
-            assert!(!member.join("wal").exists(), "{refused}");
-            fs::read(member.join("snap/db")).unwrap()
-        });
-        assert!(ours == theirs, "{refused} differs");
-    }
-    the_reference_runs_on(&dirs[1].path().join("restored"));
+    save_databases(source.path());
+    add_damaged_files(source.path());
+    let [theirs, ours] = SIDES.map(|side| work_on_files(side, source.path()).0);
+    ours.assert_matches(&theirs);
 }
 
 const FIRST_SEGMENT: &str = "0000000000000000-0000000000000000.wal";
 
-/// Starts the reference's etcd on a directory that ours restored.
-fn the_reference_runs_on(data: &Path) {
-    let (client, peer) = (free_port(), free_port());
-    let mut process = Command::new(reference().join("etcd"))
-        .arg("--data-dir")
-        .arg(data)
-        .args([
-            format!("--listen-client-urls=http://127.0.0.1:{client}"),
-            format!("--advertise-client-urls=http://127.0.0.1:{client}"),
-            format!("--listen-peer-urls=http://127.0.0.1:{peer}"),
-            "--initial-advertise-peer-urls=http://localhost:2380".into(),
-        ])
-        .stdout(Stdio::null())
-        .stderr(Stdio::null())
-        .spawn()
-        .expect("the reference's etcd starts");
-    let ask = |more: &[&str]| {
-        let mut command = Side::Ours.program("etcdctl");
-        command
-            .args([
-                "--endpoints",
-                &format!("127.0.0.1:{client}"),
-                "--command-timeout=20s",
-            ])
-            .args(more);
-        let output = command.output().expect("our etcdctl runs");
-        String::from_utf8_lossy(&output.stdout).into_owned()
-    };
-    let members = ask(&["member", "list"]);
-    let value = ask(&["get", "/registry/pods/default/p39", "--print-value-only"]);
-    let written = ask(&["put", "after", "restore"]);
-    // It is ours; it may have ended by itself.
-    let _ = process.kill();
-    let _ = process.wait();
+/// Starts etcd on a restored directory, then reads and writes.
+fn assert_served(data: &Path) {
+    let server = offline::Server::start(Side::peer(), data, &[]);
+    let members = server.ask(&["member", "list"]);
     assert!(members.starts_with("8e9e05c52164694d, "), "{members}");
+    let value = server.ask(&["get", "/registry/pods/default/p39", "--print-value-only"]);
     assert_eq!(value.trim(), "v".repeat(100));
-    assert_eq!(written, "OK\n");
+    assert_eq!(server.ask(&["put", "after", "restore"]), "OK\n");
 }

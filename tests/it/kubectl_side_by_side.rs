@@ -1,10 +1,10 @@
-//! Compares `kubectl` with Google's 1.32 against our API server: the same command lines must give
+//! Our `kubectl` against Google's 1.32, live or recorded: the same command lines must give
 //! the same standard output, standard error and exit status.
 //!
-//! Each side has its own namespace and node (`NS` in the rows), so rows can change state. Ages,
-//! UIDs, versions and addresses are masked. To add a row, add a line to
-//! `kubectl_side_by_side/*.rows`: the command line and, after `<<<`, its standard input, with `\n`
-//! for line breaks. A row that starts with `+` is setup: our kubectl runs it for both sides.
+//! Each side gets its own instance of our API server, so rows may change objects. Ages, UIDs,
+//! versions and addresses are masked. A row is a line in `kubectl_side_by_side/*.rows`: the
+//! command line and, after `<<<`, its standard input, with `\n` for line breaks. `NS` is the
+//! name of a namespace or node. A row that starts with `+` is setup, always run by our kubectl.
 
 mod describe;
 
@@ -13,17 +13,19 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// As long as each other, so that columns line up alike.
-const OURS: &str = "ns-ours-x";
-const THEIRS: &str = "ns-theirs";
+use base64::Engine as _;
+use testkit::{Transcript, reference};
 
-use testkit::reference;
+use crate::etcdctl_side_by_side::side::{SIDES, Side};
+use crate::support::{free_port, peer};
 
-use crate::support::free_port;
+/// What `NS` in a row stands for.
+const NAME: &str = "ns-sample";
 
-/// An etcd of the reference and an API server of ours.
+/// Our API server and its etcd.
 struct Server {
     dir: tempfile::TempDir,
+    port: u16,
     processes: Vec<Child>,
 }
 
@@ -75,6 +77,7 @@ impl Server {
     fn start() -> Self {
         let dir = tempfile::tempdir().expect("a directory");
         certificates(dir.path());
+        let mut etcd = peer("3.5/etcd");
         let (client, peer, secure) = (free_port(), free_port(), free_port());
         let quiet = |command: &mut Command| {
             command
@@ -83,7 +86,7 @@ impl Server {
                 .spawn()
                 .expect("it starts")
         };
-        let etcd = quiet(Command::new(reference("3.5/etcd")).args([
+        let etcd = quiet(etcd.args([
             format!("--data-dir={}", dir.path().join("data").display()),
             format!("--listen-client-urls=http://127.0.0.1:{client}"),
             format!("--advertise-client-urls=http://127.0.0.1:{client}"),
@@ -119,6 +122,7 @@ impl Server {
         fs::write(dir.path().join("config"), kubeconfig).expect("written");
         let server = Self {
             dir,
+            port: secure,
             processes: vec![etcd, api],
         };
         let deadline = Instant::now() + Duration::from_secs(30);
@@ -135,13 +139,23 @@ impl Server {
     /// What a command says, without what may differ between two runs.
     fn run(&self, side: Side, line: &str, input: Option<&str>) -> (String, String, Option<i32>) {
         let (out, err, code) = self.raw(side, line, input);
-        (mask(&out), mask(&err), code)
+        (mask(&self.anonymous(out)), mask(&self.anonymous(err)), code)
+    }
+
+    /// Masks this server's directory, port and credentials.
+    fn anonymous(&self, mut text: String) -> String {
+        for file in ["ca.crt", "admin.crt", "admin.key"] {
+            let pem = fs::read(self.dir.path().join(file)).expect("a file");
+            let encoded = base64::engine::general_purpose::STANDARD.encode(pem);
+            text = text.replace(&encoded, &format!("BASE64({file})"));
+        }
+        text.replace(&*self.dir.path().to_string_lossy(), "DIR")
+            .replace(&format!(":{}", self.port), ":SECURE")
     }
 
     fn raw(&self, side: Side, line: &str, input: Option<&str>) -> (String, String, Option<i32>) {
-        use std::io::Write as _;
         let words = words(line);
-        let mut command = match side {
+        let command = match side {
             Side::Theirs => Command::new(reference("k1.32/kubectl")),
             Side::Ours => {
                 let mut command = Command::new(env!("CARGO_BIN_EXE_kubedrill"));
@@ -149,26 +163,17 @@ impl Server {
                 command
             }
         };
-        let mut child = command
-            .args(words.iter().map(|word| word.replace("NS", side.name())))
+        let input = input.unwrap_or_default().replace("\\n", "\n");
+        let output = assert_cmd::Command::from_std(command)
+            .args(words.iter().map(|word| word.replace("NS", NAME)))
             .env("KUBECONFIG", self.dir.path().join("config"))
             .env("HOME", self.dir.path())
             .env("KUBE_EDITOR", "sed -i s/nginx:./nginx:9/")
             .current_dir(self.dir.path())
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .spawn()
-            .expect("kubectl starts");
-        let text = input
-            .unwrap_or_default()
-            .replace("\\n", "\n")
-            .replace("NS", side.name());
-        let mut stdin = child.stdin.take().expect("a pipe");
-        // A command that reads nothing may have closed it.
-        let _ = stdin.write_all(text.as_bytes());
-        drop(stdin);
-        let output = child.wait_with_output().expect("kubectl ends");
+            .env("TZ", "UTC")
+            .write_stdin(input.replace("NS", NAME))
+            .output()
+            .expect("kubectl runs");
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         (
             text(&output.stdout),
@@ -177,10 +182,9 @@ impl Server {
         )
     }
 
-    /// Runs all rows and says what differs.
-    fn compare(&self, rows: &str) {
-        let mut differences = Vec::new();
-        let mut count = 0;
+    /// Runs all rows with one side's kubectl.
+    fn answers(&self, side: Side, rows: &str) -> Transcript {
+        let mut answers = Transcript::default();
         for row in rows
             .lines()
             .filter(|row| !row.is_empty() && !row.starts_with('#'))
@@ -189,48 +193,23 @@ impl Server {
                 .split_once(" <<< ")
                 .map_or((row, None), |(line, input)| (line, Some(input)));
             if let Some(setup) = line.strip_prefix('+') {
-                // Google's side is set up by our program, too: under test is
-                // what comes after.
-                for side in [Side::Ours, Side::Theirs] {
-                    let line = setup.replace("NS", side.name());
-                    let input = input.map(|text| text.replace("NS", side.name()));
-                    let (_, err, code) = self.run(Side::Ours, &line, input.as_deref());
-                    assert_eq!(code, Some(0), "{row}: {err}");
-                }
-                continue;
-            }
-            count += 1;
-            let theirs = self.run(Side::Theirs, line, input);
-            let ours = self.run(Side::Ours, line, input);
-            if theirs != ours {
-                differences.push(format!(
-                    "== {row}\n-- theirs: {:?}\n{}{}-- ours: {:?}\n{}{}",
-                    theirs.2, theirs.0, theirs.1, ours.2, ours.0, ours.1
-                ));
+                let (_, err, code) = self.run(Side::Ours, setup, input);
+                assert_eq!(code, Some(0), "{row}: {err}");
+                answers.add(row, "(setup)");
+            } else {
+                let (out, err, code) = self.run(side, line, input);
+                answers.add(row, testkit::outcome(code, &out, &err));
             }
         }
-        assert!(
-            differences.is_empty(),
-            "{} of {count} rows differ:\n{}",
-            differences.len(),
-            differences.join("\n")
-        );
+        answers
     }
 }
 
-#[derive(Clone, Copy)]
-enum Side {
-    Ours,
-    Theirs,
-}
-
-impl Side {
-    fn name(self) -> &'static str {
-        match self {
-            Self::Ours => OURS,
-            Self::Theirs => THEIRS,
-        }
-    }
+/// Compares a table, for which each side gets a new server.
+fn compare(name: &str, start: fn() -> Server, rows: &str) {
+    testkit::compare(&format!("kubectl/{name}"), SIDES, |side| {
+        start().answers(side, rows)
+    });
 }
 
 /// Splits a line as a shell would, as far as single quotes go.
@@ -344,7 +323,7 @@ fn unstamped(line: &str) -> &str {
 
 /// Replaces what may differ between two runs.
 fn mask(text: &str) -> String {
-    let text = text.replace(OURS, "NS").replace(THEIRS, "NS");
+    let text = mask_dates(&text.replace(NAME, "NS")).replace("linux/arm64", "linux/amd64");
     let mut out = String::new();
     for line in text.split_inclusive('\n') {
         let line = unstamped(line);
@@ -361,6 +340,10 @@ fn mask(text: &str) -> String {
             }
             let word = &rest[..end];
             match mask_word(word) {
+                // In a table, an age keeps its width, so that the padding after it doesn't vary.
+                Some(mask) if is_age(word) && rest[end..].starts_with("  ") => {
+                    masked += &format!("{mask:end$}")
+                }
                 Some(mask) => masked.push_str(&mask),
                 None => masked.push_str(word),
             }
@@ -380,6 +363,25 @@ fn mask(text: &str) -> String {
         return lines.collect::<Vec<_>>().join("\n");
     }
     out
+}
+
+/// Masks times such as `Fri, 25 Dec 2026 10:00:00 +0000`, except the fixed ones in the test
+/// data, which are all before 2025.
+fn mask_dates(text: &str) -> String {
+    const LENGTH: usize = "Fri, 25 Dec 2026 10:00:00 +0000".len();
+    let parts = text.split_inclusive(" +0000").map(|part| {
+        match part.split_at_checked(part.len().wrapping_sub(LENGTH)) {
+            Some((before, date))
+                if date.ends_with(" +0000")
+                    && date.get(3..5) == Some(", ")
+                    && date.get(12..16) >= Some("2025") =>
+            {
+                format!("{before}DATE")
+            }
+            _ => part.to_owned(),
+        }
+    });
+    parts.collect()
 }
 
 fn digits_gone(line: &str) -> String {
@@ -429,20 +431,36 @@ fn server_with_files() -> Server {
 
 #[test]
 fn objects_by_command_line() {
-    server_with_files().compare(include_str!("kubectl_side_by_side/objects.rows"));
+    compare(
+        "objects",
+        server_with_files,
+        include_str!("kubectl_side_by_side/objects.rows"),
+    );
 }
 
 #[test]
 fn objects_by_file() {
-    server_with_files().compare(include_str!("kubectl_side_by_side/files.rows"));
+    compare(
+        "files",
+        server_with_files,
+        include_str!("kubectl_side_by_side/files.rows"),
+    );
 }
 
 #[test]
 fn words_are_completed() {
-    Server::start().compare(include_str!("kubectl_side_by_side/completion.rows"));
+    compare(
+        "completion",
+        Server::start,
+        include_str!("kubectl_side_by_side/completion.rows"),
+    );
 }
 
 #[test]
 fn generators_need_no_server() {
-    server_with_files().compare(include_str!("kubectl_side_by_side/generators.rows"));
+    compare(
+        "generators",
+        server_with_files,
+        include_str!("kubectl_side_by_side/generators.rows"),
+    );
 }

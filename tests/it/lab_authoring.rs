@@ -3,11 +3,13 @@
 use std::fs;
 use std::path::PathBuf;
 
+use predicates::str::contains;
+
 use crate::support::{Home, run};
 
 fn new_lab(home: &Home) -> PathBuf {
     let dir = home.path().join("labs/first-lab");
-    run(home.kubedrill(["new"]).arg(&dir), "").expect(0);
+    home.command(["new"]).arg(&dir).assert().success();
     dir
 }
 
@@ -15,7 +17,7 @@ fn new_lab(home: &Home) -> PathBuf {
 fn a_new_lab_is_proven_as_it_is() {
     let home = Home::new();
     let dir = new_lab(&home);
-    run(home.kubedrill(["lint"]).arg(&dir), "").expect(0);
+    home.command(["lint"]).arg(&dir).assert().success();
     let mut verify = home.kubedrill(["verify", "--incomplete"]);
     let ended = run(verify.arg(&dir), "").expect(0);
     let says = |line: &str| assert!(ended.stdout.contains(line), "{ended:?}");
@@ -23,10 +25,15 @@ fn a_new_lab_is_proven_as_it_is() {
     says("1 of 1 incomplete solutions lose points; 0 skipped as optional");
 
     // What exists is never written over.
-    let again = run(home.kubedrill(["new"]).arg(&dir), "").expect(2);
-    assert!(again.stderr.contains("already exists"), "{again:?}");
-    let ended = run(&mut home.kubedrill(["new", "labs/No Lab"]), "").expect(2);
-    assert!(ended.stderr.contains("a lab's name must"), "{ended:?}");
+    home.command(["new"])
+        .arg(&dir)
+        .assert()
+        .code(2)
+        .stderr(contains("already exists"));
+    home.command(["new", "labs/No Lab"])
+        .assert()
+        .code(2)
+        .stderr(contains("a lab's name must"));
 }
 
 #[test]

@@ -40,26 +40,31 @@ const GOOGLES_CLIENTS: [(&str, &str); 3] = [
 ];
 
 #[test]
+#[ignore = "runs the lab on Google's programs"]
 fn googles_etcdctl_and_kubectl_solve_it() {
     solve("etcdctl.sh", &GOOGLES_CLIENTS);
 }
 
 #[test]
+#[ignore = "runs the lab on Google's programs"]
 fn googles_etcdutl_and_kubectl_solve_it() {
     solve("etcdutl.sh", &GOOGLES_CLIENTS);
 }
 
 #[test]
+#[ignore = "runs the lab on Google's programs"]
 fn googles_older_etcdctl_solves_it() {
     solve("etcdctl.sh", &[("--etcdctl", "3.4/etcdctl")]);
 }
 
 #[test]
+#[ignore = "runs the lab on Google's programs"]
 fn it_is_solved_on_googles_etcd() {
     solve("etcdctl.sh", &[("--etcd", "3.5/etcd")]);
 }
 
 #[test]
+#[ignore = "runs the lab on Google's programs"]
 fn it_is_solved_with_everything_of_google() {
     let mut engine = GOOGLES_CLIENTS.to_vec();
     engine.push(("--etcd", "3.5/etcd"));

@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
+use predicates::str::contains;
 use serde_json::Value;
 
 use crate::support::{Ended, Home, LAB, Running, labs, run};
@@ -32,7 +33,7 @@ fn pack(home: &Home) -> PathBuf {
     let shelf = home.path().join("labs");
     for (name, competency) in [("one", "workloads/configuration"), ("two", "storage/none")] {
         let dir = shelf.join(name);
-        run(home.kubedrill(["new"]).arg(&dir), "").expect(0);
+        home.command(["new"]).arg(&dir).assert().success();
         let file = dir.join("lab.toml");
         let text = fs::read_to_string(&file).expect("a lab");
         let (head, rest) = text.split_once("[cluster]").expect("a cluster");
@@ -247,8 +248,10 @@ fn a_lab_that_does_not_start_leaves_one_in_the_exam() {
     sitting.await_text("Lab 2 of 2");
     sitting.await_text("root@");
     // Other terminals hear of the exam, too.
-    let check = run(&mut home.kubedrill(["check"]), "").expect(2);
-    assert!(check.stderr.contains("graded at the end"), "{check:?}");
+    home.command(["check"])
+        .assert()
+        .code(2)
+        .stderr(contains("graded at the end"));
     sitting.say("next\n");
     sitting.await_text("for good");
     sitting.say("y\n");
@@ -310,7 +313,7 @@ const FLAWS: &[(&str, &str, &str)] = &[
 fn lint_names_each_flaw_of_a_pack() {
     let home = Home::new();
     let file = pack(&home);
-    run(home.kubedrill(["lint"]).arg(&file), "").expect(0);
+    home.command(["lint"]).arg(&file).assert().success();
     for (taken, put, rule) in FLAWS {
         assert!(PACK.contains(taken), "the pack lacks {taken:?}");
         fs::write(&file, PACK.replace(taken, put)).expect("written");
@@ -320,8 +323,10 @@ fn lint_names_each_flaw_of_a_pack() {
         let rules = found.as_array().expect("a list").iter();
         let mut rules = rules.map(|one| &one["rule"]);
         assert!(rules.any(|found| found == rule), "{rule}: {ended:?}");
-        let ended = run(&mut home.kubedrill(["exam", "trial"]), "").expect(2);
-        assert!(ended.stderr.contains(rule), "{rule}: {ended:?}");
+        home.command(["exam", "trial"])
+            .assert()
+            .code(2)
+            .stderr(contains(*rule));
     }
 }
 
@@ -342,13 +347,19 @@ fn a_pack_is_proven() {
 fn the_packs_of_this_repository_fit_their_labs() {
     let home = Home::new();
     let packs = labs().join("packs");
-    run(home.kubedrill(["lint"]).arg(&packs), "").expect(0);
+    home.command(["lint"]).arg(&packs).assert().success();
     let shelf = home.path().join("labs");
     fs::create_dir(&shelf).expect("made");
-    run(home.kubedrill(["new"]).arg(shelf.join("one")), "").expect(0);
+    home.command(["new"])
+        .arg(shelf.join("one"))
+        .assert()
+        .success();
     fs::write(shelf.join("order.toml"), "[[group]]\nlab = []\n").expect("written");
-    let flawed = run(home.kubedrill(["lint"]).arg(&shelf), "").expect(2);
-    assert!(flawed.stdout.contains("order.toml"), "{flawed:?}");
+    home.command(["lint"])
+        .arg(&shelf)
+        .assert()
+        .code(2)
+        .stdout(contains("order.toml"));
     fs::remove_dir_all(&shelf).expect("removed");
     let listed = run(&mut home.kubedrill(["list", "--format", "json"]), "").expect(0);
     let rows: Value = serde_json::from_str(&listed.stdout).expect("JSON");

@@ -7,7 +7,10 @@
 use std::fs;
 use std::path::PathBuf;
 
-use crate::support::{Home, run};
+use predicates::prelude::PredicateBooleanExt as _;
+use predicates::str::contains;
+
+use crate::support::{Home, is_root, run};
 
 const CASES: &[(&str, &str, &str)] = &[
     (
@@ -93,9 +96,11 @@ fn labs_that_are_not_there() {
             "the lab `etcd-backup-restore` has not been started",
         ),
     ] {
-        let ended = run(&mut home.kubedrill(args), "").expect(2);
-        assert!(ended.stderr.contains(says), "{args:?}: {ended:?}");
-        assert_eq!(ended.stdout, "");
+        home.command(args)
+            .assert()
+            .code(2)
+            .stdout("")
+            .stderr(contains(says));
     }
     assert!(!home.sessions().exists(), "asking makes nothing");
 }
@@ -138,28 +143,33 @@ fn what_else_is_typed_wrongly_is_told() {
             "no variable `nope`",
         ),
     ] {
-        let ended = run(&mut home.kubedrill(&args), "").expect(status);
-        assert!(ended.stderr.contains(says), "{args:?}: {ended:?}");
-        // What is not there is not offered.
-        assert!(!ended.stderr.contains(", nope"), "{args:?}: {ended:?}");
+        // An unknown name must not be listed among the known ones.
+        let message = contains(says).and(contains(", nope").not());
+        home.command(args).assert().code(status).stderr(message);
     }
     let without_tasks = home.path().join("none");
     fs::create_dir(&without_tasks).expect("made");
     let text =
         "[lab]\nid = \"none\"\ntitle = \"None\"\n[[wrong]]\nscript = \"x\"\nloses = [\"a\"]\n";
     fs::write(without_tasks.join("lab.toml"), text).expect("written");
-    let ended = run(&mut home.kubedrill(["lint", "none"]), "").expect(2);
-    assert!(ended.stdout.contains("the lab has no tasks"), "{ended:?}");
+    home.command(["lint", "none"])
+        .assert()
+        .code(2)
+        .stdout(contains("the lab has no tasks"));
     for name in ["a", "b"] {
         fs::create_dir_all(home.sessions().join(name)).expect("made");
     }
-    let ended = run(&mut home.kubedrill(["stop"]), "").expect(2);
     let several = "several labs were started; name one of a, b";
-    assert!(ended.stderr.contains(several), "{ended:?}");
-    for (place, status, says) in [
-        ("/proc/nowhere", 5, "set KUBEDRILL_HOME to one"),
-        ("relative", 1, "Ready after"),
-    ] {
+    home.command(["stop"])
+        .assert()
+        .code(2)
+        .stderr(contains(several));
+    // Root passes the permission check, and fails later.
+    let unwritable = match is_root() {
+        true => ("/proc/nowhere", 5, "set KUBEDRILL_HOME to one"),
+        false => ("/proc/nowhere", 4, "KUBEDRILL_HOME"),
+    };
+    for (place, status, says) in [unwritable, ("relative", 1, "Ready after")] {
         let mut start = home.kubedrill(["start", "single-node-etcd", "--discard"]);
         start.env("KUBEDRILL_HOME", place);
         let ended = run(&mut start, "true").expect(status);

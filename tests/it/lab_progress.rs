@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use predicates::str::contains;
 use serde_json::Value;
 
 use crate::support::{Home, Running, run};
@@ -27,7 +28,7 @@ fn best(home: &Home) -> Value {
 fn the_best_result_outlives_the_lab() {
     let home = Home::new();
     let lab = home.path().join("labs/small");
-    run(home.kubedrill(["new"]).arg(&lab), "").expect(0);
+    home.command(["new"]).arg(&lab).assert().success();
     assert_eq!(best(&home), Value::Null);
     let start = |flag: &str, script: &str, status: i32| {
         let mut start = home.kubedrill(["start", "small", flag]);
@@ -41,11 +42,10 @@ fn the_best_result_outlives_the_lab() {
     let known = best(&home);
     assert_eq!(known["solved"], true, "{known}");
     assert_eq!(known["earned_hundredths"], 200, "{known}");
-    let stopped = run(&mut home.kubedrill(["stop", "small"]), "").expect(0);
-    assert!(
-        stopped.stderr.contains("Your best result is kept: solved."),
-        "{stopped:?}"
-    );
+    home.command(["stop", "small"])
+        .assert()
+        .success()
+        .stderr(contains("Your best result is kept: solved."));
     assert_eq!(best(&home), known);
     assert!(!home.sessions().join("small").exists());
     let listed = run(&mut home.kubedrill(["list"]), "").expect(0);
@@ -76,7 +76,7 @@ fn the_best_result_outlives_the_lab() {
 fn a_small_terminal_shows_the_task_and_the_result() {
     let home = Home::new();
     let lab = home.path().join("labs/small");
-    run(home.kubedrill(["new"]).arg(&lab), "").expect(0);
+    home.command(["new"]).arg(&lab).assert().success();
     let mut terminal =
         Running::on_a_small_terminal(&home, &["start", "small", "--set", "owner=ada"]);
     terminal.await_text("about 5 minutes");
@@ -103,13 +103,14 @@ fn a_small_terminal_shows_the_task_and_the_result() {
     let ended = terminal.wait();
     assert_eq!(ended.status, 0, "{ended:?}");
     // From the host, a word alone is a task, or a lab.
-    let refused = run(&mut home.kubedrill(["check", "config"]), "").expect(2);
-    assert!(refused.stderr.contains("no lab is running"), "{refused:?}");
-    let refused = run(&mut home.kubedrill(["check", "small"]), "").expect(2);
-    assert!(
-        refused.stderr.contains("the lab `small` is not running"),
-        "{refused:?}"
-    );
+    home.command(["check", "config"])
+        .assert()
+        .code(2)
+        .stderr(contains("no lab is running"));
+    home.command(["check", "small"])
+        .assert()
+        .code(2)
+        .stderr(contains("the lab `small` is not running"));
     home.await_quiet();
 }
 
@@ -117,7 +118,7 @@ fn a_small_terminal_shows_the_task_and_the_result() {
 fn a_setup_that_waits_for_ever_is_ended_and_named() {
     let home = Home::new();
     let lab = home.path().join("labs/small");
-    run(home.kubedrill(["new"]).arg(&lab), "").expect(0);
+    home.command(["new"]).arg(&lab).assert().success();
     let file = lab.join("lab.toml");
     let text = fs::read_to_string(&file).expect("a lab");
     let endless = "[[setup]]\nseconds = 1\nrun = \"echo waiting; sleep 1000 & wait\"\n\n[[task]]\n";
@@ -134,7 +135,7 @@ fn a_setup_that_waits_for_ever_is_ended_and_named() {
 fn a_script_with_windows_line_ends_is_graded_as_it_is_meant() {
     let home = Home::new();
     let lab = home.path().join("labs/small");
-    run(home.kubedrill(["new"]).arg(&lab), "").expect(0);
+    home.command(["new"]).arg(&lab).assert().success();
     let script = home.path().join("windows.sh");
     let text = format!(
         "if true\r\nthen echo done\r\nfi\r\n{}",

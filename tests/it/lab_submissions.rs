@@ -93,7 +93,7 @@ fn every_submission_is_graded_and_nothing_is_left() {
     let before = Host::now();
     let home = Home::new();
     let lab = home.path().join("labs/small");
-    run(home.kubedrill(["new"]).arg(&lab), "").expect(0);
+    home.command(["new"]).arg(&lab).assert().success();
     let results = home.path().join("results");
     let mut grade = home.kubedrill([
         "grade",
@@ -139,7 +139,7 @@ fn every_submission_is_graded_and_nothing_is_left() {
 fn a_submission_does_not_reach_the_terminal_of_who_grades() {
     let home = Home::new();
     let lab = home.path().join("labs/small");
-    run(home.kubedrill(["new"]).arg(&lab), "").expect(0);
+    home.command(["new"]).arg(&lab).assert().success();
     let script = "exec >/dev/null 2>&1\n\
                   for terminal in /dev/tty* /dev/console /dev/pts/* /proc/*/fd/*; do\n\
                   [ -c $terminal ] && [ ! $terminal -ef /dev/null ] && echo TYP''ED >$terminal\n\
@@ -159,7 +159,7 @@ fn a_submission_does_not_reach_the_terminal_of_who_grades() {
 fn what_could_not_be_looked_at_has_a_status_of_its_own() {
     let home = Home::new();
     let lab = home.path().join("labs/small");
-    run(home.kubedrill(["new"]).arg(&lab), "").expect(0);
+    home.command(["new"]).arg(&lab).assert().success();
     let script = "mv /etc/kubernetes/manifests/kube-apiserver.yaml /root/; \
                   while pgrep -x kube-apiserver; do sleep 0.1; done";
     fs::write(home.path().join("dark.sh"), script).expect("written");
@@ -173,7 +173,7 @@ fn what_could_not_be_looked_at_has_a_status_of_its_own() {
 fn submissions_are_spread_over_machines() {
     let home = Home::new();
     let lab = home.path().join("labs/small");
-    run(home.kubedrill(["new"]).arg(&lab), "").expect(0);
+    home.command(["new"]).arg(&lab).assert().success();
     let mut named = Vec::new();
     for part in ["1/2", "2/2"] {
         let mut grade = home.kubedrill(["grade", "--format=github", "--shard", part]);

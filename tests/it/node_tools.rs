@@ -125,10 +125,9 @@ fn files_and_commands_travel_between_nodes() {
 
 /// Nodes of a small host get these from kubedrill; here the host's own can be asked, too.
 #[test]
+#[ignore = "needs procps"]
 fn the_small_ps_and_pgrep_say_what_the_hosts_say() {
-    if !Path::new("/usr/bin/pgrep").exists() {
-        return;
-    }
+    assert!(Path::new("/usr/bin/pgrep").exists(), "install procps");
     let dir = tempfile::tempdir().expect("a directory");
     let fabric = fabric(&dir.path().join("session"));
     let begin = "mkdir /tmp/small; for name in ps pgrep pkill; do \
@@ -314,11 +313,8 @@ fn packages_and_releases_are_served_without_a_network() {
 }
 
 #[test]
+#[ignore = "needs root, or `uidmap` and subordinate IDs"]
 fn users_own_what_is_theirs() {
-    if !sandbox::maps_users() {
-        eprintln!("left out: this host maps no users into a lab");
-        return;
-    }
     let dir = tempfile::tempdir().expect("a directory");
     let fabric = fabric(&dir.path().join("session"));
     holds(

@@ -20,7 +20,7 @@ const RELOADING: [(&str, &str); 4] = [
     (
         "good.service",
         "[Unit]\nDescription=Reloads well\n[Service]\nExecStart=/bin/sleep 1000\n\
-         ExecReload=/bin/bash -c 'echo $MAINPID > /run/reloaded'\nExecReload=/bin/kill -0 $MAINPID",
+         ExecReload=/bin/bash -c 'echo $MAINPID > /run/reloaded'\nExecReload=/usr/bin/test -d /proc/${MAINPID}",
     ),
     (
         "bad.service",

@@ -117,10 +117,14 @@ fn the_archive_tells_what_it_has() {
         let printed = bash(&fabric, typed);
         assert!(printed.contains(expected), "{typed}\n{printed}");
     }
-    if bash(&fabric, "command -v dpkg").is_empty() {
-        eprintln!("left out: this host has no dpkg");
-        return;
-    }
+}
+
+#[test]
+#[ignore = "needs `dpkg`"]
+fn dpkg_knows_installed_packages() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let fabric = fabric(&dir.path().join("session"));
+    bash(&fabric, "apt install -y etcd-client");
     holds(
         &fabric,
         &[
@@ -151,16 +155,7 @@ fn a_node_tells_of_itself() {
             ("timedatectl set-ntp on; echo $?", "is the host's"),
         ],
     );
-    let zones = bash(&fabric, "ls /usr/share/zoneinfo/Asia/Kolkata 2>/dev/null");
-    if !zones.is_empty() {
-        holds(
-            &fabric,
-            &[(
-                "timedatectl set-timezone Asia/Kolkata; date +%z; timedatectl",
-                "+0530\n",
-            )],
-        );
-    }
+
     // The links of the node, not those of the lab around it; and root of the node can
     // neither write there nor uncover more than what the host shows to everybody.
     let links = bash(&fabric, "ls /sys/class/net");
@@ -170,10 +165,15 @@ fn a_node_tells_of_itself() {
         "mount -o remount,rw /sys; echo 1 > /sys/kernel/profiling; echo $?",
     );
     assert!(remounted.ends_with("1\n"), "{remounted}");
-    if bash(&fabric, "command -v man").is_empty() {
-        eprintln!("left out: this host has no man");
-        return;
-    }
+}
+
+#[test]
+#[ignore = "needs `man` and tzdata"]
+fn a_node_has_the_hosts_manual_and_time_zones() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let fabric = fabric(&dir.path().join("session"));
+    let zone = "timedatectl set-timezone Asia/Kolkata; date +%z; timedatectl";
+    holds(&fabric, &[(zone, "+0530\n")]);
     holds(
         &fabric,
         &[(

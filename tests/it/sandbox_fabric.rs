@@ -2,7 +2,7 @@
 //! and, through `an_ordinary_user_too`, as an ordinary user.
 
 use std::fs;
-use std::io::{BufRead as _, BufReader, Read as _};
+use std::io::Read as _;
 use std::os::unix::fs::PermissionsExt as _;
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
@@ -117,19 +117,21 @@ fn two_nodes_boot_talk_stop_and_boot_again() {
     let mut server = fabric
         .command(
             "controlplane",
-            &Exec::new(["python3", "-u", "-m", "http.server", "8000"]),
+            &Exec::new([
+                "/usr/local/lib/kubedrill/kubedrill",
+                "etcd",
+                "--listen-client-urls=http://0.0.0.0:8000",
+                "--advertise-client-urls=http://controlplane:8000",
+            ]),
         )
         .expect("a command")
-        .stdout(Stdio::piped())
         .stderr(Stdio::null())
         .spawn()
         .expect("a server");
-    let mut first = String::new();
-    BufReader::new(server.stdout.take().expect("output"))
-        .read_line(&mut first)
-        .expect("a line");
-    let get = "exec 3<>/dev/tcp/192.168.10.150/8000; printf 'GET / HTTP/1.0\\r\\n\\r\\n' >&3; head -1 <&3";
-    assert!(bash(&fabric, "node01", get).contains("200 OK"));
+    let get = "exec 3<>/dev/tcp/192.168.10.150/8000; printf 'GET /version HTTP/1.0\\r\\n\\r\\n' >&3; head -1 <&3";
+    crate::etcdctl_side_by_side::wait_for("an answer", || {
+        bash(&fabric, "node01", get).contains("200 OK")
+    });
     let mut outside = Command::new("bash");
     outside.args(["-c", get]);
     let seen = fabric
@@ -151,7 +153,7 @@ fn two_nodes_boot_talk_stop_and_boot_again() {
     let gone = bash(
         &fabric,
         "controlplane",
-        "sleep 0.2; pgrep -fc http.serve[r]",
+        "sleep 0.2; pgrep -fc listen-client-url[s]",
     );
     assert_eq!(gone.trim(), "0", "killing the command kills what it ran");
 
@@ -171,11 +173,7 @@ fn two_nodes_boot_talk_stop_and_boot_again() {
     assert_eq!(text, "text");
 
     // The card of a machine is the same after a reboot, for those who know its address.
-    let card = bash(
-        &fabric,
-        "node01",
-        "ip -brief link show eth0 | tr -s ' ' | cut -d' ' -f3",
-    );
+    let card = bash(&fabric, "node01", "cat /sys/class/net/eth0/address");
     assert!(card.starts_with("02:42:"), "{card}");
     other.kill_node("node01").expect("kill");
     assert_eq!(other.node_state("node01").expect("state"), NodeState::Down);
@@ -193,11 +191,7 @@ fn two_nodes_boot_talk_stop_and_boot_again() {
         "textnode01\n"
     );
     assert_eq!(
-        bash(
-            &fabric,
-            "node01",
-            "ip -brief link show eth0 | tr -s ' ' | cut -d' ' -f3"
-        ),
+        bash(&fabric, "node01", "cat /sys/class/net/eth0/address"),
         card
     );
     other.stop().expect("stop");
@@ -323,6 +317,7 @@ fn removing_everything_in_a_node_harms_nothing_outside() {
 /// Whoever starts kubedrill may have a session keyring with secrets; who has the keyring may
 /// read them, in whatever namespace.
 #[test]
+#[ignore = "needs `perl`"]
 fn the_hosts_keyring_is_not_a_nodes() {
     let keyctl = match std::env::consts::ARCH {
         "aarch64" => 219,
@@ -340,10 +335,7 @@ fn the_hosts_keyring_is_not_a_nodes() {
         .arg(inside.get_program())
         .args(inside.get_args())
         .output();
-    let Ok(output) = output else {
-        eprintln!("left out: there is no perl here");
-        return;
-    };
+    let output = output.expect("perl runs");
     let printed = String::from_utf8_lossy(&output.stdout);
     let numbers: Vec<&str> = printed.lines().collect();
     assert_eq!(numbers.len(), 2, "{output:?}");
@@ -352,11 +344,8 @@ fn the_hosts_keyring_is_not_a_nodes() {
 }
 
 #[test]
+#[ignore = "needs root, or `uidmap` and subordinate IDs"]
 fn many_users_may_not_have_more_processes_than_all_together() {
-    if !sandbox::maps_users() {
-        eprintln!("left out: this host maps no users into a lab");
-        return;
-    }
     let dir = tempfile::tempdir().expect("a directory");
     let mut spec = spec(&dir.path().join("session"));
     spec.max_processes = 150;
@@ -435,14 +424,8 @@ fn killed_at_any_moment_nothing_stays() {
         }
         let state = fs::read_to_string(session.join("fabric.json")).expect("the state");
         let state: serde_json::Value = serde_json::from_str(&state).expect("JSON");
-        let pid = state[victim]["pid"].to_string();
-        assert!(
-            Command::new("kill")
-                .args(["-9", &pid])
-                .status()
-                .expect("kill")
-                .success()
-        );
+        let pid = state[victim]["pid"].as_u64().expect("a process ID");
+        testkit::signal(pid as u32, "KILL");
         await_none(&session);
         assert!(Fabric::attach(&session).expect("attach").is_none());
         keeper.kill().expect("kill");

@@ -98,10 +98,6 @@ fn judge((note, typed, status, prints): &Row, printed: &str) -> Option<String> {
 
 /// Types the rows on the first node of a cluster, which is described as in a lab's file.
 fn hold(cluster: &str, rows: &[Row]) {
-    if cluster.contains("users = true") && !sandbox::maps_users() {
-        eprintln!("left out: this host maps no users into a lab");
-        return;
-    }
     let home = Home::new();
     let dir = home.bare_lab(cluster);
     let mut start = home.kubedrill(["start", "--discard"]);
@@ -130,12 +126,14 @@ fn on_three_control_planes() {
 }
 
 #[test]
+#[ignore = "needs root, or `uidmap` and subordinate IDs"]
 fn on_a_bare_machine() {
     let cluster = "control_planes = 0\nspare = 1\nspare_kind = \"bare\"\nusers = true";
     hold(cluster, rows::BARE_MACHINE);
 }
 
 #[test]
+#[ignore = "needs root, or `uidmap` and subordinate IDs"]
 fn on_a_control_plane_with_external_etcd() {
     let cluster = "control_planes = 1\nworkers = 0\netcd = 1\nusers = true";
     hold(cluster, rows::EXTERNAL_ETCD);

@@ -40,6 +40,27 @@ pub fn labs() -> PathBuf {
 
 pub use testkit::{free_port, reference};
 
+/// A program that a test only needs as a client or a server, such as `3.5/etcd`: Google's
+/// in live mode, ours otherwise.
+pub fn peer(path: &str) -> Command {
+    if testkit::is_live() {
+        return Command::new(reference(path));
+    }
+    let mut command = Command::new(program());
+    command.args(Path::new(path).file_name());
+    command
+}
+
+/// Copies a file or a directory, like `cp -r`.
+#[track_caller]
+pub fn copy_tree(from: &Path, to: &Path) {
+    assert_cmd::Command::new("cp")
+        .arg("-r")
+        .args([from, to])
+        .assert()
+        .success();
+}
+
 pub fn is_root() -> bool {
     nix_uid() == 0
 }
@@ -191,9 +212,7 @@ impl Running {
 
     /// Sends a signal by name.
     pub fn signal(&self, name: &str) {
-        let pid = self.pid().to_string();
-        let sent = Command::new("kill").args(["-s", name, &pid]).status();
-        assert!(sent.expect("kill").success());
+        testkit::signal(self.pid(), name);
     }
 
     /// Waits for its end, whoever else still holds its output.
@@ -319,6 +338,22 @@ impl Home {
         command.args(args);
         self.set_up(&mut command);
         command
+    }
+
+    /// A one-shot `kubedrill` command, for assertions on its status and output.
+    pub fn command<S: AsRef<OsStr>>(
+        &self,
+        args: impl IntoIterator<Item = S>,
+    ) -> assert_cmd::Command {
+        // assert_cmd's own timeout installs a SIGCHLD handler, which would interrupt the
+        // socket reads of other tests.
+        let mut command = Command::new("timeout");
+        command
+            .arg(PATIENCE.as_secs().to_string())
+            .arg(program())
+            .args(args);
+        self.set_up(&mut command);
+        assert_cmd::Command::from_std(command)
     }
 
     /// The environment in which kubedrill uses this home.

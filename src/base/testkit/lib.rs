@@ -1,78 +1,44 @@
-//! What the tests of several rooms need. Development only: no program links it.
+//! Test support shared by several crates: the reference programs, their recordings in
+//! `fixtures/`, ports and signals. See `book/src/testing.md`. No program links this crate.
 #![forbid(unsafe_code)]
 
+mod archive;
+mod recording;
+mod reference;
+mod transcript;
+
 use std::{
-    env,
-    ffi::OsString,
     io::ErrorKind,
     net::TcpStream,
-    path::{Path, PathBuf},
-    process::Command,
-    sync::{
-        OnceLock,
-        atomic::{AtomicUsize, Ordering},
-    },
+    sync::atomic::{AtomicUsize, Ordering},
 };
 
-/// Brings the reference binaries, if they are not there yet.
-const SCRIPT: &str = concat!(
-    env!("CARGO_MANIFEST_DIR"),
-    "/../../../.ci/reference-binaries"
-);
+use nix::{sys::signal::Signal, unistd::Pid};
 
-fn var(name: &str) -> Option<OsString> {
-    env::var_os(name).filter(|value| !value.is_empty())
-}
+pub use archive::{archived_directory, reference_directory};
+pub use recording::{check, compare, compare_masked, expected, recorded};
+pub use reference::{is_live, reference, reference_for_benchmark};
+pub use transcript::{Transcript, digest, outcome};
 
-/// Where the reference binaries are: `$KUBEDRILL_REFERENCE_BINARIES`, or
-/// `kubedrill/reference-binaries` in the user's cache.
-fn folder() -> PathBuf {
-    if let Some(folder) = var("KUBEDRILL_REFERENCE_BINARIES") {
-        return folder.into();
-    }
-    let cache = var("XDG_CACHE_HOME")
-        .map(PathBuf::from)
-        .or_else(|| var("HOME").map(|home| Path::new(&home).join(".cache")));
-    cache
-        .unwrap_or_default()
-        .join("kubedrill/reference-binaries")
-}
-
-/// A program of the reference, such as `3.5/etcd`, `3.4/etcdctl` or `k1.32/kubectl`. The
-/// first test that asks for one brings them all.
+/// Sends a signal, named without `SIG`, to a process.
 ///
 /// # Panics
-/// It is not there and can't be brought: a test that compares with nothing must fail.
-pub fn reference(program: &str) -> PathBuf {
-    static BROUGHT: OnceLock<String> = OnceLock::new();
-    let path = folder().join(program);
-    if path.exists() {
-        return path;
-    }
-    let words =
-        BROUGHT.get_or_init(
-            || match Command::new("bash").arg(SCRIPT).arg(folder()).output() {
-                Ok(output) => String::from_utf8_lossy(&output.stderr).into_owned(),
-                Err(error) => error.to_string(),
-            },
-        );
-    assert!(
-        path.exists(),
-        "{} is not there, and .ci/reference-binaries could not bring it: {words}",
-        path.display()
-    );
-    path
+/// If there is no such signal or process.
+#[track_caller]
+pub fn signal(pid: u32, name: &str) {
+    let signal: Signal = format!("SIG{name}").parse().expect("a signal name");
+    let pid = Pid::from_raw(pid.try_into().expect("a process ID"));
+    nix::sys::signal::kill(pid, signal).expect("a running process");
 }
 
-/// A port of the loopback that nothing listens on now. No two tests of a program get the
-/// same, and it is below the range from which the system takes ports for outgoing
-/// connections: a member that is away a while finds it free when it comes back.
+/// A loopback port that nothing listens on. No two tests of one binary get the same port.
+/// It is below the ephemeral range, so a member that restarts finds it still free.
 ///
-/// The port is asked for by a call, not by listening on it: a program that another thread
-/// starts just then would hold the listener until its `exec`, and the port be taken a while.
+/// The port is probed by connecting, not by listening: a process that another thread spawns
+/// at that moment would inherit the listener and hold it until its `exec`.
 ///
 /// # Panics
-/// All ports from 20000 to 29999 are taken.
+/// If all ports from 20000 to 29999 are taken.
 pub fn free_port() -> u16 {
     static NEXT: AtomicUsize = AtomicUsize::new(0);
     let start = std::process::id() as usize % 100 * 100;

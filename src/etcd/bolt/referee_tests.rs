@@ -78,9 +78,7 @@ impl Etcd {
     }
 
     fn stop(mut self) {
-        let pid = self.process.id().to_string();
-        let killed = Command::new("kill").arg(&pid).status().expect("kill runs");
-        assert!(killed.success());
+        testkit::signal(self.process.id(), "TERM");
         self.process.wait().expect("etcd ends");
     }
 }
@@ -191,6 +189,7 @@ fn ours(path: &Path) -> Db {
 }
 
 #[test]
+#[ignore = "needs Google's programs to open our files"]
 fn files_cross_over_between_the_reference_and_this_engine() {
     let directory = tempfile::tempdir().unwrap();
     let path = db_path(directory.path());
@@ -278,6 +277,7 @@ fn status_unlocked(db: &Db, path: &Path) -> Status {
 }
 
 #[test]
+#[ignore = "needs Google's programs to open our files"]
 fn the_reference_accepts_a_long_free_list_that_was_written_here() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("db");
@@ -308,6 +308,7 @@ fn the_reference_accepts_a_long_free_list_that_was_written_here() {
 }
 
 #[test]
+#[ignore = "needs Google's programs to open our files"]
 fn the_reference_finds_the_same_faults() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("db");
@@ -361,6 +362,7 @@ fn the_reference_finds_the_same_faults() {
 }
 
 #[test]
+#[ignore = "needs Google's programs to open our files"]
 fn what_a_killed_member_leaves_is_sound() {
     let directory = tempfile::tempdir().unwrap();
     let path = db_path(directory.path());
@@ -387,4 +389,27 @@ fn what_a_killed_member_leaves_is_sound() {
         let said = status_unlocked(&db, &path);
         assert_eq!(our_status(&ours_read_only(&path)), said);
     }
+}
+
+#[test]
+fn a_recorded_database_reads_as_the_reference_reads_it() {
+    let directory = testkit::archived_directory("bolt", &|to| {
+        let directory = tempfile::tempdir().unwrap();
+        let etcd = Etcd::start(directory.path());
+        etcd.fill("a/", 1500, 30);
+        etcd.fill("b/", 20, 30_000);
+        etcd.ctl(&["del", "--prefix", "b/00001"], "");
+        etcd.ctl(&["compact", "4", "--physical"], "");
+        etcd.stop();
+        std::fs::copy(db_path(directory.path()), to.join("db")).unwrap();
+    });
+    let path = directory.path().join("db");
+    let read_here: fn(&Path) -> Status = |path| our_status(&ours_read_only(path));
+    testkit::compare("etcdutl/bolt-status", [status, read_here], |status| {
+        let Status { hash, keys, size } = status(&path);
+        [("hash", hash), ("keys", keys), ("size", size)]
+            .into_iter()
+            .collect()
+    });
+    assert_eq!(ours(&path).check().unwrap(), []);
 }

@@ -361,10 +361,7 @@ mod tests {
 
         // Background processes don't keep the run from finishing.
         let (text, done, exceeded) = shell("sleep 5 & echo $!", none, here);
-        Command::new("kill")
-            .arg(text.trim())
-            .status()
-            .expect("kill runs");
+        shell(&format!("kill {text}"), none, here);
         assert_eq!((done, exceeded), (true, None));
 
         let limits = Limits {

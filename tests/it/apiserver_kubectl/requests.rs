@@ -87,15 +87,15 @@ fn an_approved_request_becomes_a_user() {
     cluster.until("the group's rights are the user's", |_| {
         ada(&["get", "pods"]) == "No resources found in default namespace.\n"
     });
-    // An hour, as was asked for: openssl finds it good now, and not two hours from now.
-    let good = |seconds: &str| {
-        let check = std::process::Command::new("openssl")
-            .args(["x509", "-noout", "-checkend", seconds, "-in"])
-            .arg(cluster.file("ada.crt"))
-            .output();
-        check.expect("openssl runs").status.success()
-    };
-    assert!(good("1800") && !good("7200"));
+    // It is valid for about the hour that was requested.
+    let pem = std::fs::read(cluster.file("ada.crt")).expect("a file");
+    let (_, pem) = x509_parser::pem::parse_x509_pem(&pem).expect("PEM");
+    let certificate = pem.parse_x509().expect("a certificate");
+    let left = certificate
+        .validity()
+        .time_to_expiration()
+        .expect("it is valid");
+    assert!((1800..7200).contains(&left.whole_seconds()), "{left}");
 }
 
 #[test]

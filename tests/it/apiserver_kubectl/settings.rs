@@ -3,6 +3,8 @@
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
+use testkit::Transcript;
+
 use super::Cluster;
 
 const VERSION: &str = "k1.32";
@@ -60,6 +62,13 @@ fn said(text: &[u8]) -> Vec<String> {
 
 #[test]
 fn a_budget_lets_go_what_it_can_spare() {
+    let theirs: Kubectl = |cluster, args| cluster.command(VERSION, "admin", args);
+    testkit::compare("kubectl/drain", [theirs, ours], drain_with_a_budget);
+}
+
+type Kubectl = fn(&Cluster, &[&str]) -> Command;
+
+fn drain_with_a_budget(kubectl: Kubectl) -> Transcript {
     let cluster = Cluster::start();
     deployed(&cluster, "kept", "3");
     let budget = [
@@ -74,33 +83,18 @@ fn a_budget_lets_go_what_it_can_spare() {
     // The node is full of those that may not go, and has two that may.
     deployed(&cluster, "free", "2");
     let drain = ["drain", "node01", "--timeout=7s"];
-    let theirs = cluster.kubectl(VERSION, &drain);
-    assert!(!theirs.status.success());
-    assert_eq!(allowed(&cluster, "kept"), "0 2 2 3");
     let on_node = |app: &str| {
         let selector = format!("app={app}");
         let path = "jsonpath={.items[*].spec.nodeName}";
         cluster.ok(VERSION, &["get", "pods", "-l", &selector, "-o", path])
     };
-    assert_eq!(
-        (on_node("free"), on_node("kept")),
-        (String::new(), "node01 node01".to_owned())
-    );
-    // The same once more, for ours.
-    cluster.ok(VERSION, &["uncordon", "node01"]);
-    cluster.until("all Pods are back", |c| {
-        allowed(c, "kept") == "1 3 2 3" && on_node("free") == "node01 node01"
-    });
     let begun = Instant::now();
-    let own = ours(&cluster, &drain).output().expect("kubectl runs");
-    assert!(begun.elapsed() < Duration::from_secs(30));
-    assert_eq!(
-        (on_node("free"), on_node("kept")),
-        (String::new(), "node01 node01".to_owned())
-    );
-    assert_eq!(said(&own.stdout), said(&theirs.stdout));
-    assert_eq!(said(&own.stderr), said(&theirs.stderr));
-    assert_eq!(own.status.code(), theirs.status.code());
+    let output = kubectl(&cluster, &drain).output().expect("kubectl runs");
+    assert!(!output.status.success() && begun.elapsed() < Duration::from_secs(30));
+    assert_eq!(allowed(&cluster, "kept"), "0 2 2 3");
+    assert_eq!([on_node("free"), on_node("kept")], ["", "node01 node01"]);
+    let [out, err] = [&output.stdout, &output.stderr].map(|text| said(text).join("\n") + "\n");
+
     // A budget that allows everything.
     cluster.ok(
         VERSION,
@@ -114,6 +108,8 @@ fn a_budget_lets_go_what_it_can_spare() {
     );
     cluster.ok(VERSION, &["drain", "node01", "--timeout=60s"]);
     assert_eq!(on_node("kept"), "");
+    let answer = testkit::outcome(output.status.code(), &out, &err);
+    Transcript::of(drain.join(" "), answer)
 }
 
 #[test]

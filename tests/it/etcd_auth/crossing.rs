@@ -1,5 +1,6 @@
 //! Auth data shared between our etcd and Google's, in data directories and in mixed clusters.
 
+use std::path::Path;
 use std::process::Command;
 
 use serde_json::{Value, json};
@@ -12,6 +13,7 @@ use crate::support::free_port;
 
 /// Ours and the reference's, in turns, on one directory; ended in peace and not.
 #[test]
+#[ignore = "needs Google's programs to open our files"]
 fn what_one_sets_up_the_other_enforces() {
     for first in SIDES {
         for gently in [true, false] {
@@ -45,11 +47,9 @@ fn what_one_sets_up_the_other_enforces() {
     }
 }
 
-/// 3.4 put passwords into the log as they are, to be hashed by whoever applies them.
-#[test]
-fn passwords_in_a_log_of_3_4_are_good() {
-    let home = tempfile::tempdir().unwrap();
-    let (data, ports) = (home.path().join("data"), [(free_port(), free_port())]);
+/// Has etcd 3.4 create users, and kills it while they are only in its log.
+fn write_log_of_3_4(dir: &Path) {
+    let (data, ports) = (dir.join("data"), [(free_port(), free_port())]);
     let old = Command::new(testkit::reference("3.4/etcd"));
     // Nothing reaches the database before the end.
     let member = Again::spawn(old, &data, &ports, 0, &["--backend-batch-interval=1h"]);
@@ -66,7 +66,14 @@ fn passwords_in_a_log_of_3_4_are_good() {
         member.done("", &format!("/v3/auth/{path}"), &body);
     }
     member.end(false);
-    let member = Again::start(Side::Ours, &data, ports[0], &[]);
+}
+
+/// etcd 3.4 logs passwords in plain text; the member that applies the entry hashes them.
+#[test]
+fn passwords_in_a_log_of_3_4_are_good() {
+    let dir = testkit::reference_directory("etcd-3.4-users", &write_log_of_3_4);
+    let (data, ports) = (dir.path().join("data"), (free_port(), free_port()));
+    let member = Again::start(Side::Ours, &data, ports, &[]);
     member.done("", "/v3/auth/enable", &json!({}));
     member.done(
         "root",
@@ -82,11 +89,11 @@ fn passwords_in_a_log_of_3_4_are_good() {
 #[test]
 fn a_cluster_agrees_about_users_and_tokens() {
     use Side::{Ours, Theirs};
-    for cast in [
-        [Ours, Ours, Ours],
-        [Ours, Theirs, Ours],
-        [Theirs, Ours, Theirs],
-    ] {
+    let mut casts = vec![[Ours; 3]];
+    if testkit::is_live() {
+        casts.extend([[Ours, Theirs, Ours], [Theirs, Ours, Theirs]]);
+    }
+    for cast in casts {
         let home = tempfile::tempdir().unwrap();
         let ports: Vec<_> = (0..3).map(|_| (free_port(), free_port())).collect();
         let start = |at: usize| {

@@ -87,9 +87,7 @@ impl Again {
     /// As an operator does it, or as a power cut.
     pub fn end(mut self, gently: bool) {
         if gently {
-            let pid = self.process.id().to_string();
-            let told = Command::new("kill").arg(pid).status();
-            assert!(told.expect("kill runs").success());
+            testkit::signal(self.process.id(), "TERM");
             self.process.wait().expect("it ends");
         }
     }

@@ -4,9 +4,10 @@ use std::process::{Child, Output, Stdio};
 use std::time::Duration;
 
 use serde_json::Value;
+use testkit::Transcript;
 
 use super::side::{Context, Seen, Side, varint, without_terms};
-use super::{compare_talk, wait_for};
+use super::{compare, compare_talk, wait_for};
 use crate::support::free_port;
 
 /// The formats in which every change is told.
@@ -63,7 +64,7 @@ impl Cluster {
         let data = self.dir.path().join(format!("m{at}"));
         // A member that was removed leaves its directory.
         let _ = std::fs::remove_dir_all(&data);
-        let member = Side::Theirs
+        let member = Side::peer()
             .program("etcd")
             .args([
                 format!("--name=m{at}"),
@@ -84,14 +85,14 @@ impl Cluster {
         self.members.push(member);
     }
 
-    /// What the reference's etcdctl answers at a member in JSON; null if it does not.
+    /// What etcdctl answers at a member in JSON; null if it does not.
     fn ask(&self, at: usize, words: &[&str]) -> Value {
-        let output = Side::Theirs
+        let output = Side::peer()
             .program("etcdctl")
             .args(["--endpoints", &self.endpoint(at), "-w", "json"])
             .args(words)
             .output()
-            .expect("the reference's etcdctl runs");
+            .expect("etcdctl runs");
         serde_json::from_slice(&output.stdout).unwrap_or_default()
     }
 
@@ -194,11 +195,11 @@ impl Cluster {
 }
 
 /// The life of a cluster, told by one side's etcdctl.
-fn life(side: Side) -> Vec<(String, Seen)> {
+fn life(side: Side) -> Transcript {
     let mut cluster = Cluster::start();
-    let mut told = Vec::new();
+    let mut told = Transcript::default();
     for format in FORMATS {
-        let mut tell = |what: &str, seen: Seen| told.push((format!("{what} {format:?}"), seen));
+        let mut tell = |what: &str, seen: Seen| told.add(format!("{what} {format:?}"), seen);
         let with = |words: &[&'static str]| [words, format].concat();
         let leader = cluster.leader().expect("it has one");
         let follower = 1 - leader;
@@ -254,14 +255,7 @@ fn life(side: Side) -> Vec<(String, Seen)> {
 
 #[test]
 fn changes_of_members_and_leaders_read_the_same() {
-    let [theirs, ours] = [Side::Theirs, Side::Ours].map(life);
-    for ((what, theirs), (_, ours)) in theirs.iter().zip(&ours) {
-        assert_eq!(theirs, ours, "{what}");
-    }
-    assert_eq!(theirs.len(), ours.len());
-    assert!(theirs.iter().any(|(what, seen)| {
-        what.starts_with("member promote") && seen.stdout.contains("promoted in cluster")
-    }));
+    compare("membership", life).assert_contains("promoted in cluster");
 }
 
 /// A full database, in each format: `put` raises the alarm anew.
@@ -288,7 +282,5 @@ fn alarms_read_the_same() {
     ] {
         table += &format!("etcdctl {words}\n");
     }
-    let [theirs, _] = compare_talk(&table, &["--quota-backend-bytes=1"]);
-    let log = std::fs::read_to_string(theirs.dir.path().join("log")).expect("a log");
-    assert!(log.contains("alarm raised"), "{log}");
+    compare_talk("alarms", &table, &["--quota-backend-bytes=1"]).assert_contains("alarm:NOSPACE");
 }

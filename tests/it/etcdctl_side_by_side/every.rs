@@ -2,14 +2,14 @@
 //! Also counts the rows per command and output format.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Mutex;
 
-use super::offline::{BOTH, ctl, run, text};
+use testkit::Transcript;
+
+use super::offline::{ctl, run, text};
 use super::rows::{DOWN, FILES, MISTAKES, TALK, TLS};
 use super::side::{Context, Row, Seen, Side, varint};
 use super::users::{USERS, USERS_DOWN};
-use super::{Member, authority, beside, certificate, compare, words};
-use crate::support::free_port;
+use super::{Member, authority, beside, certificate, compare, compare_offline, words};
 
 /// Commands that need more words than [`words::ANSWERS`] gives them, or whose answers are
 /// compared elsewhere.
@@ -97,31 +97,31 @@ fn listed(help: &str, heading: &str) -> Vec<String> {
         .collect()
 }
 
-/// What `help_has_the_same_skeleton` goes through is all that the reference has.
-#[test]
-fn every_command_of_the_reference_is_in_the_lists() {
-    let help = text(&run(Side::Theirs, "etcdctl", &["help"]).stdout);
-    let ctl = listed(&help, "COMMANDS:");
-    assert!(ctl.len() > 40, "{ctl:?}");
-    for name in &ctl {
-        assert!(words::CTL.contains(&name.as_str()), "etcdctl {name}");
-    }
-    let mut groups = vec![Vec::new()];
-    let mut found = 0;
+/// The commands that the reference's help pages list.
+fn reference_commands() -> Transcript {
+    let help = |program, words: &[&str]| text(&run(Side::Theirs, program, words).stdout);
+    let ctl = listed(&help("etcdctl", &["help"]), "COMMANDS:");
+    let (mut groups, mut utl) = (vec![String::new()], Vec::new());
     while let Some(group) = groups.pop() {
-        let mut words: Vec<&str> = group.iter().map(String::as_str).collect();
-        words.push("-h");
-        let help = text(&run(Side::Theirs, "etcdutl", &words).stdout);
-        for name in listed(&help, "Available Commands:") {
-            let mut path: Vec<String> = group.clone();
-            path.push(name);
-            let shown = path.join(" ");
-            assert!(words::UTL.contains(&shown.as_str()), "etcdutl {shown}");
-            found += 1;
-            groups.push(path);
+        let words: Vec<&str> = group.split_whitespace().chain(["-h"]).collect();
+        for name in listed(&help("etcdutl", &words), "Available Commands:") {
+            utl.push(format!("{group}{name}"));
+            groups.push(format!("{group}{name} "));
         }
     }
-    assert!(found > 10, "{found}");
+    assert!(ctl.len() > 40 && utl.len() > 10, "{ctl:?} {utl:?}");
+    Transcript::from_iter([("etcdctl", ctl.join("\n")), ("etcdutl", utl.join("\n"))])
+}
+
+/// `help_has_the_same_skeleton` covers every command that the reference has.
+#[test]
+fn every_command_of_the_reference_is_in_the_lists() {
+    let theirs = testkit::recorded("etcdctl/commands", reference_commands);
+    for (program, known) in [("etcdctl", words::CTL), ("etcdutl", words::UTL)] {
+        for name in theirs.answer(program).lines() {
+            assert!(known.contains(&name), "{program} {name}");
+        }
+    }
 }
 
 /// Names and defaults of the flags that a help of API 2 lists.
@@ -146,27 +146,34 @@ fn help2(side: Side, words: &[&str]) -> (Option<i32>, String) {
 
 #[test]
 fn every_command_and_flag_of_api_2_is_known() {
-    let mut groups = vec![Vec::new()];
-    let mut flags = 0;
-    let mut commands = 0;
-    while let Some(group) = groups.pop() {
-        let group: Vec<String> = group;
-        let mut words: Vec<&str> = group.iter().map(String::as_str).collect();
-        words.push("--help");
-        let [theirs, ours] = BOTH.map(|side| help2(side, &words));
-        assert_eq!(ours.0, theirs.0, "{group:?}");
-        assert_eq!(flags_of(&ours.1), flags_of(&theirs.1), "{group:?}");
-        let [below, known] = [&theirs, &ours].map(|(_, help)| listed(help, "COMMANDS:"));
-        assert_eq!(known, below, "{group:?}");
-        flags += flags_of(&theirs.1).len();
-        for name in below.iter().filter(|name| !name.starts_with("help")) {
-            commands += 1;
-            let mut path = group.clone();
-            path.push(name.clone());
-            groups.push(path);
+    compare("v2-flags", |side| {
+        let mut seen = Transcript::default();
+        let mut groups = vec![String::new()];
+        let (mut commands, mut flags) = (0, 0);
+        while let Some(group) = groups.pop() {
+            let words: Vec<&str> = group.split_whitespace().chain(["--help"]).collect();
+            let (status, help) = help2(side, &words);
+            let mut lines = vec![testkit::outcome(status, "", "")];
+            for (names, default) in flags_of(&help) {
+                flags += 1;
+                lines.push(
+                    format!("{names} {default}")
+                        .trim_end_matches([' ', ')'])
+                        .to_owned(),
+                );
+            }
+            for name in listed(&help, "COMMANDS:") {
+                if !name.starts_with("help") {
+                    commands += 1;
+                    groups.push(format!("{group} {name}"));
+                }
+                lines.push(name);
+            }
+            seen.add_lines(words.join(" "), lines);
         }
-    }
-    assert!(commands > 30 && flags > 50, "{commands} {flags}");
+        assert!(commands > 30 && flags > 50, "{commands} {flags}");
+        seen
+    });
 }
 
 /// Every command with its words, without a program's name.
@@ -239,9 +246,7 @@ fn unknown_flags_and_missing_words_are_told_alike() {
     for name in words::UTL.iter().filter(groups) {
         table += &format!("etcdutl {name} --nonsense\netcdutl {name} -w\n");
     }
-    let dirs = [(); 2].map(|()| tempfile::tempdir().expect("a directory"));
-    let [theirs, ours] = dirs.each_ref().map(|dir| Context::new(dir.path()));
-    compare(&table, &theirs, &ours, [&[], &[]]);
+    compare_offline("every-command-mistakes", &table);
 }
 
 /// How much time a command has to find out that nobody answers as it should.
@@ -250,55 +255,52 @@ const SHORT: &[&str] = &["--command-timeout=1s"];
 /// How many rows wait side by side.
 const WAITERS: usize = 8;
 
-/// Compares rows that change nothing and end with the time they have: which step they had
-/// come to by then depends on how busy the machine is, so that each row is run until both
-/// sides agree, a few times at most.
-fn compare_in_time(table: &str, context: &Context) {
-    let rows: Mutex<Vec<&str>> = Mutex::new(table.lines().collect());
-    let differences = Mutex::new(Vec::new());
-    std::thread::scope(|scope| {
-        for _ in 0..WAITERS {
-            scope.spawn(|| {
-                while let Some(line) = pop(&rows) {
-                    if let Err(difference) = agree_in_time(line, context) {
-                        differences.lock().expect("no panic").push(difference);
-                    }
-                }
+/// Compares rows that change nothing and end with a timeout.
+fn compare_in_time(name: &str, table: &str, context: &Context) {
+    let expected = testkit::expected(&format!("etcdctl/{name}"));
+    let lines: Vec<&str> = table.lines().collect();
+    compare(name, |side| {
+        let mut answers = Vec::new();
+        for batch in lines.chunks(WAITERS) {
+            std::thread::scope(|scope| {
+                let threads = Vec::from_iter(batch.iter().map(|line| {
+                    let expected = expected.as_ref().map(|all| all.answer(line));
+                    scope.spawn(move || settled_answer(context, side, line, expected))
+                }));
+                answers.extend(
+                    threads
+                        .into_iter()
+                        .map(|row| row.join().expect("an answer")),
+                );
             });
         }
+        lines.iter().zip(answers).collect()
     });
-    let differences = differences.into_inner().expect("no panic");
-    assert!(differences.is_empty(), "{}", differences.join("\n"));
 }
 
-fn pop<'a>(rows: &Mutex<Vec<&'a str>>) -> Option<&'a str> {
-    rows.lock().expect("no panic").pop()
-}
-
-fn agree_in_time(line: &str, context: &Context) -> Result<(), String> {
-    let row = Row::parse(line);
-    let mut seen = Vec::new();
+/// How far a command gets before its timeout depends on the machine's load. So it has a few
+/// tries to give the expected answer or, while recording, the same answer twice.
+fn settled_answer(context: &Context, side: Side, line: &str, expected: Option<&str>) -> String {
+    let mut last = String::new();
     for _ in 0..6 {
-        seen = vec![Side::Theirs, Side::Ours]
-            .into_iter()
-            .map(|side| context.run(side, &row, SHORT))
-            .collect();
-        if seen[0] == seen[1] {
-            return Ok(());
+        let answer = context.run(side, &Row::parse(line), SHORT).to_string();
+        if answer == expected.unwrap_or(&last) {
+            return answer;
         }
+        last = answer;
     }
-    Err(format!("$ {line}\n  {seen:?}"))
+    last
 }
 
 #[test]
 fn every_command_tells_a_dead_end_alike() {
     let member = Member::start(&[]);
-    let context = beside(&member, free_port());
+    let context = beside(&member);
     let rows = one_each().into_iter();
     let table: String = rows
         .map(|line| row("--endpoints 127.0.0.1:CLOSED", line))
         .collect();
-    compare_in_time(&table, &context);
+    compare_in_time("every-command-unreachable", &table, &context);
 }
 
 #[test]
@@ -319,14 +321,18 @@ fn every_command_tells_a_wrong_certificate_alike() {
         &file("ca.crt"),
     ]);
     let mut context = Context::new(path);
-    context.words.push(("GOOD", member.client.to_string()));
+    context.name_port(":GOOD", member.client);
     let at = "--endpoints https://127.0.0.1:GOOD --cacert";
     let ways = ["other-ca.crt", "ca.crt", "nope.crt"];
+    let mut table = String::new();
     for way in ways {
-        let rows = one_each().into_iter();
-        let table: String = rows.map(|line| row(&format!("{at} {way}"), line)).collect();
-        compare_in_time(&table, &context);
+        table.extend(
+            one_each()
+                .iter()
+                .map(|line| row(&format!("{at} {way}"), line)),
+        );
     }
+    compare_in_time("every-command-tls", &table, &context);
 }
 
 /// The numbers after `"ID":` in an answer.
@@ -364,7 +370,7 @@ fn made(side: Side, member: &Member, line: &str, port: u16) -> Option<Seen> {
             return None;
         }
     }
-    let mut context = beside(member, 1);
+    let mut context = beside(member);
     context.masks.push((format!(":{port}"), ":PORT"));
     context.masks.push((new.to_string(), "NEW"));
     context.masks.push((format!("{new:x}"), "NEWX"));
@@ -374,27 +380,26 @@ fn made(side: Side, member: &Member, line: &str, port: u16) -> Option<Seen> {
 
 #[test]
 fn what_is_made_reads_the_same_in_every_format() {
-    let members = [Member::start_wide(), Member::start_wide()];
     let commands = [
         "member add x --learner --peer-urls=http://127.0.0.1:PORT",
         "lease grant 1000",
     ];
-    let mut ports = 20_000..30_000;
-    for command in commands {
-        for format in words::FORMATS {
-            let [theirs, ours] = [0, 1].map(|at| {
+    let mut ports = 10_000..20_000;
+    compare("new-ids", |side| {
+        let member = Member::start_wide();
+        let mut answers = Transcript::default();
+        for command in commands {
+            for format in words::FORMATS {
                 let line = format!("{format} {command}");
-                let again = || made(BOTH[at], &members[at], &line, ports.next()?);
-                std::iter::repeat_with(again)
-                    .take(200)
-                    .find_map(|seen| seen)
-                    .expect("an ID that is big enough")
-            });
-            assert_eq!(ours, theirs, "{command} {format}");
-            // Some formats are refused when the work is done.
-            assert!(matches!(theirs.status, Some(0 | 4)), "{theirs:?}");
+                let seen = (0..200).find_map(|_| made(side, &member, &line, ports.next()?));
+                let seen = seen.expect("an ID that is big enough");
+                // Some formats are refused after the work is done.
+                assert!(matches!(seen.status, Some(0 | 4)), "{seen}");
+                answers.add(line, seen);
+            }
         }
-    }
+        answers
+    });
 }
 
 /// The format that a row asks for.

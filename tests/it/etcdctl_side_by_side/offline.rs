@@ -8,11 +8,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::Instant;
 
-use super::Member;
-use super::side::Side;
-use crate::support::free_port;
+use testkit::Transcript;
 
-pub const BOTH: [Side; 2] = [Side::Theirs, Side::Ours];
+use super::Member;
+use super::side::{SIDES, Side};
+use crate::support::free_port;
 
 pub fn run(side: Side, program: &str, words: &[&str]) -> Output {
     side.program(program)
@@ -31,7 +31,7 @@ pub fn ctl(member: &Member, words: &[&str]) -> String {
         .into_iter()
         .chain(words.iter().copied())
         .collect();
-    let output = run(Side::Theirs, "etcdctl", &words);
+    let output = run(Side::peer(), "etcdctl", &words);
     assert!(output.status.success(), "{words:?}: {output:?}");
     text(&output.stdout)
 }
@@ -54,9 +54,7 @@ fn put(member: &Member, key: &str, value: &str) {
 
 /// Asks a member to end, so that all is on the disk.
 pub fn end(member: &mut Member) {
-    let id = member.process.id().to_string();
-    let told = Command::new("kill").args(["-TERM", &id]).status();
-    assert!(told.expect("kill runs").success());
+    testkit::signal(member.process.id(), "TERM");
     let _ = member.process.wait();
 }
 
@@ -71,6 +69,13 @@ struct Source {
 
 impl Source {
     fn make() -> Self {
+        let dir = testkit::reference_directory("history", &Self::write);
+        let answers = fs::read(dir.path().join("answers.json")).expect("a file");
+        let (hashes, keys) = serde_json::from_slice(&answers).expect("JSON");
+        Self { dir, hashes, keys }
+    }
+
+    fn write(dir: &Path) {
         let mut member = Member::start(&["--snapshot-count", "20"]);
         for number in 0..60 {
             let (key, value) = (format!("/k/{}", number % 25), format!("v{number}"));
@@ -80,7 +85,7 @@ impl Source {
         ctl(&member, &["put", "/k/3", "again"]);
         ctl(&member, &["del", "/k/4"]);
         ctl(&member, &["compaction", "40"]);
-        let hashes = [0, 45, 60]
+        let hashes: Vec<_> = [0, 45, 60]
             .into_iter()
             .map(|revision| {
                 let shown = format!("--rev={revision}");
@@ -90,14 +95,15 @@ impl Source {
             })
             .collect();
         let keys = ctl(&member, &["get", "", "--prefix"]);
-        let saved = member.dir.path().join("s.db").display().to_string();
+        let saved = dir.join("s.db").display().to_string();
         ctl(&member, &["snapshot", "save", &saved]);
         end(&mut member);
-        let dir = std::mem::replace(&mut member.dir, tempfile::tempdir().expect("a directory"));
-        for segment in files(&dir.path().join("data/member/wal"), ".wal") {
+        fs::rename(member.dir.path().join("data"), dir.join("data")).expect("a directory");
+        for segment in files(&dir.join("data/member/wal"), ".wal") {
             trim(&segment);
         }
-        Self { dir, hashes, keys }
+        let answers = serde_json::json!([hashes, keys]).to_string();
+        fs::write(dir.join("answers.json"), answers).expect("a file");
     }
 
     fn data(&self) -> String {
@@ -155,7 +161,7 @@ impl Server {
             .into_iter()
             .chain(words.iter().copied())
             .collect();
-        let output = run(Side::Theirs, "etcdctl", &words);
+        let output = run(Side::peer(), "etcdctl", &words);
         assert!(output.status.success(), "{words:?}: {output:?}");
         text(&output.stdout)
     }
@@ -185,8 +191,8 @@ fn both_restore_what_both_run_on() {
     let source = Source::make();
     let dir = tempfile::tempdir().expect("a directory");
     let mut seen = Vec::new();
-    for restorer in BOTH {
-        for server in BOTH {
+    for restorer in Side::available() {
+        for server in Side::available() {
             let name = format!("by{}for{}", restorer as u8, server as u8);
             let data = dir.path().join(name);
             let restored = run(
@@ -282,7 +288,7 @@ fn a_database_without_members_can_be_restored() {
     }
     tx.commit().expect("written");
     db.close().expect("closed");
-    let [theirs, ours] = BOTH.map(|side| {
+    let seen = testkit::compare("etcdutl/no-members", SIDES, |side| {
         let data = dir.path().join(format!("by{}", side as u8));
         let (file, data) = (file.display().to_string(), data.display().to_string());
         let words = [
@@ -295,14 +301,13 @@ fn a_database_without_members_can_be_restored() {
         let restored = run(side, "etcdutl", &[&words[..], &[&data]].concat());
         assert!(restored.status.success(), "{restored:?}");
         let made = format!("{data}/member/snap/db");
-        let status = run(Side::Theirs, "etcdutl", &["snapshot", "status", &made]);
+        let status = run(Side::peer(), "etcdutl", &["snapshot", "status", &made]);
         let line = text(&status.stdout);
         let words: Vec<&str> = line.trim().split(", ").collect();
         // What two engines need for the same pairs differs.
-        words[..words.len() - 1].join(", ")
+        Transcript::of("hash, revision, keys", words[..words.len() - 1].join(", "))
     });
-    assert_eq!(ours, theirs);
-    assert!(!ours.is_empty());
+    seen.assert_contains(", ");
 }
 
 #[test]
@@ -310,7 +315,7 @@ fn backups_run_with_force_new_cluster() {
     let source = Source::make();
     let dir = tempfile::tempdir().expect("a directory");
     for (with_v3, expected) in [("true", source.keys.as_str()), ("false", "")] {
-        for side in BOTH {
+        for side in Side::available() {
             let data = dir.path().join(format!("v3{with_v3}by{}", side as u8));
             let made = run(
                 side,
@@ -325,7 +330,7 @@ fn backups_run_with_force_new_cluster() {
                 ],
             );
             assert!(made.status.success(), "{made:?}");
-            let server = Server::start(Side::Theirs, &data, &["--force-new-cluster"]);
+            let server = Server::start(Side::peer(), &data, &["--force-new-cluster"]);
             assert_eq!(server.ask(&["get", "", "--prefix"]), expected, "{with_v3}");
             let members = server.ask(&["member", "list"]);
             assert_eq!(members.lines().count(), 1, "{members}");
@@ -368,7 +373,7 @@ fn storage_versions_go_up_and_down() {
     let shown = data.display().to_string();
     let hash = || {
         let file = data.join("member/snap/db").display().to_string();
-        text(&run(Side::Theirs, "etcdutl", &["snapshot", "status", &file]).stdout)
+        text(&run(Side::peer(), "etcdutl", &["snapshot", "status", &file]).stdout)
     };
     let migrate = |more: &[&str]| {
         let words: Vec<&str> = ["migrate", "--data-dir", &shown]
@@ -415,7 +420,7 @@ fn storage_versions_go_up_and_down() {
     let server = {
         let (status, said) = migrate(&["--target-version", "3.5", "--force"]);
         assert_eq!(status, Some(0), "{said}");
-        Server::start(Side::Theirs, &data, &[])
+        Server::start(Side::peer(), &data, &[])
     };
     assert_eq!(server.ask(&["get", "", "--prefix"]), source.keys);
     let in_use = migrate(&["--target-version", "3.6"]);
@@ -545,8 +550,8 @@ const DAMAGES: &[Damage] = &[
     (
         "the database of another member",
         |data| {
-            let other = Source::make();
-            let theirs = Path::new(&other.data()).join("member/snap/db");
+            let other = testkit::reference_directory("history-of-another-member", &Source::write);
+            let theirs = other.path().join("data/member/snap/db");
             let bigger = data.join("member/snap/db");
             fs::copy(theirs, bigger).expect("the file");
         },

@@ -1,7 +1,5 @@
-//! Runs each completion script in its shell and checks that it offers subcommands and flags. If a
-//! shell isn't installed, its test says so and is skipped.
+//! The completion scripts offer subcommands and flags, each in its own shell.
 
-use std::io::ErrorKind;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -42,21 +40,6 @@ const IN_BASH: &[(&str, &[&str])] = &[
 ];
 
 const PROGRAMS: [&str; 3] = ["etcdctl", "etcdutl", "kubectl"];
-
-/// Whether a program is there; says so if it is not.
-fn is_there(shell: &str) -> bool {
-    let asked = Command::new(shell)
-        .arg("--version")
-        .stdin(Stdio::null())
-        .stdout(Stdio::null())
-        .stderr(Stdio::null())
-        .status();
-    let missing = asked.is_err_and(|error| error.kind() == ErrorKind::NotFound);
-    if missing {
-        eprintln!("skipped: there is no {shell} on this machine");
-    }
-    !missing
-}
 
 /// The programs under their names, and their scripts for a shell.
 fn prepare(shell: &str) -> tempfile::TempDir {
@@ -151,10 +134,8 @@ fn bash_completes_with_our_script() {
 }
 
 #[test]
+#[ignore = "needs `fish`"]
 fn fish_completes_with_our_script() {
-    if !is_there("fish") {
-        return;
-    }
     let dir = prepare("fish");
     for (line, offered) in LINES {
         let script =
@@ -190,10 +171,8 @@ zpty -d inner
 [[ $said == $~pattern* ]]"#;
 
 #[test]
+#[ignore = "needs `zsh`"]
 fn zsh_completes_with_our_script() {
-    if !is_there("zsh") {
-        return;
-    }
     let dir = prepare("zsh");
     for (line, offered) in LINES {
         let mut words = vec!["timeout", "60", "zsh", "-f", "-c", TYPE, "zsh", *line];
@@ -203,10 +182,8 @@ fn zsh_completes_with_our_script() {
 }
 
 #[test]
+#[ignore = "needs `pwsh`"]
 fn powershell_completes_with_our_script() {
-    if !is_there("pwsh") {
-        return;
-    }
     let dir = prepare("powershell");
     for (line, offered) in LINES {
         let script = format!(

@@ -1,15 +1,8 @@
 //! Runs a command line on one side and normalises the result for comparison.
 
-use std::io::Write as _;
+use std::fmt;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output, Stdio};
-
-/// Where the reference's programs are.
-pub fn reference() -> PathBuf {
-    let mut dir = testkit::reference("3.5/etcdctl");
-    dir.pop();
-    dir
-}
+use std::process::{Command, Output};
 
 #[derive(Clone, Copy, PartialEq)]
 pub enum Side {
@@ -17,11 +10,30 @@ pub enum Side {
     Ours,
 }
 
+/// The sides of a comparison, in the order that [`testkit::compare`] takes them.
+pub const SIDES: [Side; 2] = [Side::Theirs, Side::Ours];
+
 impl Side {
+    /// For a program that is not under test: Google's in live mode, ours otherwise.
+    pub fn peer() -> Self {
+        if testkit::is_live() {
+            Self::Theirs
+        } else {
+            Self::Ours
+        }
+    }
+
+    /// Both sides in live mode, only ours otherwise.
+    pub fn available() -> impl Iterator<Item = Self> {
+        SIDES
+            .into_iter()
+            .filter(|side| *side == Self::Ours || testkit::is_live())
+    }
+
     /// The program with its name as the command line has it.
     pub fn program(self, name: &str) -> Command {
         let mut command = match self {
-            Side::Theirs => Command::new(reference().join(name)),
+            Side::Theirs => Command::new(testkit::reference(&format!("3.5/{name}"))),
             Side::Ours => {
                 let mut command = Command::new(env!("CARGO_BIN_EXE_kubedrill"));
                 command.arg(name);
@@ -108,6 +120,27 @@ pub struct Seen {
     pub stderr: String,
 }
 
+impl fmt::Display for Seen {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str(&testkit::outcome(self.status, &self.stdout, &self.stderr))
+    }
+}
+
+/// Masks what recordings must not depend on: the size of the server's database, which differs
+/// between engines, and which address this machine prefers for `localhost`.
+pub fn portable(text: &str) -> String {
+    let mut text = text.replace("[::1]:", "127.0.0.1:");
+    for size in [
+        "\"dbSizeInUse\":",
+        "\"dbSize\":",
+        "\"size\":\"",
+        ", 3.5.16, ",
+    ] {
+        text = mask_after(&text, size, |c| c.is_ascii_digit(), "N");
+    }
+    text
+}
+
 /// What is put into command lines, and taken out of what they print.
 pub struct Context {
     pub dir: PathBuf,
@@ -129,14 +162,19 @@ impl Context {
         }
     }
 
+    /// Lets rows write a port as `NAME`, and masks it as `:NAME`, which is what `mask` is.
+    pub fn name_port(&mut self, mask: &'static str, port: u16) {
+        self.words.push((&mask[1..], port.to_string()));
+        self.masks.push((format!(":{port}"), mask));
+    }
+
     pub fn run(&self, side: Side, row: &Row, before: &[&str]) -> Seen {
         let fill = |word: &String| {
             self.words.iter().fold(word.clone(), |word, (name, value)| {
                 word.replace(name, value)
             })
         };
-        let mut command = side.program(&row.words[0]);
-        command
+        let output = assert_cmd::Command::from_std(side.program(&row.words[0]))
             .args(if row.words[0] == "etcdctl" {
                 before
             } else {
@@ -146,13 +184,9 @@ impl Context {
             .envs(row.variables.iter().cloned())
             .env("TZ", "")
             .current_dir(&self.dir)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped());
-        let mut child = command.spawn().expect("the program starts");
-        // A program that reads nothing may be gone already.
-        let _ = child.stdin.take().expect("a pipe").write_all(&row.input);
-        self.seen(&child.wait_with_output().expect("the program ends"))
+            .write_stdin(row.input.clone())
+            .output();
+        self.seen(&output.expect("the program runs"))
     }
 
     pub fn seen(&self, output: &Output) -> Seen {

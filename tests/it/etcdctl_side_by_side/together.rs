@@ -4,12 +4,13 @@
 use std::cell::RefCell;
 use std::io::Read as _;
 use std::net::TcpListener;
-use std::os::unix::process::ExitStatusExt as _;
 use std::process::{Child, Output, Stdio};
 use std::time::Duration;
 
+use testkit::{Transcript, outcome};
+
 use super::side::Side;
-use super::{Member, wait_for};
+use super::{Member, compare, wait_for};
 
 /// A command that runs for a while, with what it has printed so far in a file.
 struct Running {
@@ -43,11 +44,7 @@ impl Running {
 
     /// Sends the signal of Ctrl-C; gives the status, and what was said on standard error.
     fn interrupt(mut self) -> (Option<i32>, String) {
-        let id = self.process.id().to_string();
-        let sent = std::process::Command::new("kill")
-            .args(["-INT", &id])
-            .status();
-        assert!(sent.expect("kill runs").success());
+        testkit::signal(self.process.id(), "INT");
         let status = self.process.wait().expect("it ends").code();
         let mut said = String::new();
         let stderr = self.process.stderr.take();
@@ -83,12 +80,11 @@ fn text(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
-const BOTH: [Side; 2] = [Side::Theirs, Side::Ours];
-
 #[test]
 fn a_lock_is_had_by_one_at_a_time() {
     let member = Member::start(&[]);
-    for (first, second) in [(BOTH[0], BOTH[1]), (BOTH[1], BOTH[0]), (BOTH[1], BOTH[1])] {
+    let (peer, ours) = (Side::peer(), Side::Ours);
+    for (first, second) in [(peer, ours), (ours, peer), (ours, ours)] {
         let holder = Running::start(first, &member, &["lock", "l", "--ttl", "60"]);
         holder.await_lines(1);
         let key = holder
@@ -102,7 +98,7 @@ fn a_lock_is_had_by_one_at_a_time() {
         let waiter = Running::start(second, &member, &["lock", "l"]);
         wait_for("a second key", || {
             text(&ask(
-                Side::Theirs,
+                Side::peer(),
                 &member,
                 &["get", "l/", "--prefix", "--keys-only"],
             ))
@@ -117,7 +113,7 @@ fn a_lock_is_had_by_one_at_a_time() {
         waiter.await_lines(1);
         assert_ne!(waiter.so_far().lines().next(), Some(key.as_str()));
         assert_eq!(waiter.interrupt().0, Some(0));
-        let left = ask(Side::Theirs, &member, &["get", "l/", "--prefix"]);
+        let left = ask(Side::peer(), &member, &["get", "l/", "--prefix"]);
         assert_eq!(text(&left), "", "the lock is given up");
     }
 }
@@ -125,24 +121,25 @@ fn a_lock_is_had_by_one_at_a_time() {
 #[test]
 fn who_stops_waiting_leaves_no_key() {
     let member = Member::start(&[]);
-    let holder = Running::start(Side::Theirs, &member, &["lock", "l"]);
+    let holder = Running::start(Side::peer(), &member, &["lock", "l"]);
     holder.await_lines(1);
-    let mut ends = Vec::new();
-    for side in BOTH {
+    compare("lock-interrupted", |side| {
         let waiter = Running::start(side, &member, &["lock", "l"]);
         let keys = || {
             text(&ask(
-                Side::Theirs,
+                Side::peer(),
                 &member,
                 &["get", "l/", "--prefix", "--keys-only"],
             ))
         };
         wait_for("a second key", || keys().matches("l/").count() == 2);
-        ends.push(waiter.interrupt());
+        let (status, stderr) = waiter.interrupt();
         wait_for("its end", || keys().matches("l/").count() == 1);
-    }
-    assert_eq!(ends[0].0, ends[1].0);
-    assert_eq!(ends[1].1, "Error: context canceled\n");
+        if side == Side::Ours {
+            assert_eq!(stderr, "Error: context canceled\n");
+        }
+        Transcript::of("lock l, then SIGINT", outcome(status, "", ""))
+    });
 }
 
 /// A member that takes connections and says nothing: until there is a lease, nothing has to
@@ -152,9 +149,10 @@ fn who_waits_for_a_lease_is_ended_by_a_signal() {
     let mute = TcpListener::bind("127.0.0.1:0").expect("a port");
     let endpoint = mute.local_addr().expect("an address").to_string();
     let rows: [&[&str]; 3] = [&["lock", "l"], &["elect", "e", "v"], &["elect", "-l", "e"]];
-    for words in rows {
-        for signal in ["-INT", "-TERM"] {
-            let [theirs, ours] = BOTH.map(|side| {
+    compare("signals", |side| {
+        let mut seen = Transcript::default();
+        for words in rows {
+            for signal in ["INT", "TERM"] {
                 let process = side
                     .program("etcdctl")
                     .args(["--endpoints", &endpoint])
@@ -168,18 +166,17 @@ fn who_waits_for_a_lease_is_ended_by_a_signal() {
                 });
                 let (mut connection, _) = mute.accept().expect("a connection");
                 connection.read_exact(&mut [0; 3]).expect("HTTP/2");
-                let id = running.borrow().process.id().to_string();
-                let sent = std::process::Command::new("kill")
-                    .args([signal, &id])
-                    .status();
-                assert!(sent.expect("kill runs").success());
+                testkit::signal(running.borrow().process.id(), signal);
                 let ended = || running.borrow_mut().process.try_wait().expect("a child");
                 wait_for(&format!("the end of {words:?}"), || ended().is_some());
-                ended().map(|status| (status.code(), status.signal()))
-            });
-            assert_eq!(ours, theirs, "{words:?} {signal}");
+                seen.add(
+                    format!("{}, then SIG{signal}", words.join(" ")),
+                    ended().expect("a status"),
+                );
+            }
         }
-    }
+        seen
+    });
 }
 
 #[test]
@@ -204,23 +201,25 @@ fn a_command_runs_under_the_lock() {
             "cat; echo said >&2",
         ],
     ];
-    for row in rows {
-        let [theirs, ours] = BOTH.map(|side| ask(side, &member, row));
-        assert_eq!(theirs.status.code(), ours.status.code(), "{row:?}");
-        assert_eq!(text(&theirs), text(&ours), "{row:?}");
-        assert_eq!(
-            String::from_utf8_lossy(&theirs.stderr),
-            String::from_utf8_lossy(&ours.stderr),
-            "{row:?}"
-        );
-    }
+    compare("lock-command", |side| {
+        Transcript::from_iter(rows.map(|row| {
+            let output = ask(side, &member, row);
+            let stderr = String::from_utf8_lossy(&output.stderr);
+            (
+                row.join(" "),
+                outcome(output.status.code(), &text(&output), &stderr),
+            )
+        }))
+    });
 }
 
 #[test]
 fn an_election_has_one_leader() {
     let member = Member::start(&[]);
-    for (first, second) in [(BOTH[0], BOTH[1]), (BOTH[1], BOTH[0])] {
-        let observers = BOTH.map(|side| Running::start(side, &member, &["elect", "-l", "e"]));
+    let (peer, ours) = (Side::peer(), Side::Ours);
+    for (first, second) in [(peer, ours), (ours, peer)] {
+        let observers =
+            [peer, ours].map(|side| Running::start(side, &member, &["elect", "-l", "e"]));
         let leader = Running::start(first, &member, &["elect", "e", "one"]);
         leader.await_lines(2);
         // Whoever comes to look when it is over does not hear of it.
@@ -248,8 +247,7 @@ fn an_election_has_one_leader() {
 #[test]
 fn a_session_that_expires_is_told() {
     let member = Member::start(&[]);
-    let mut ends = Vec::new();
-    for side in BOTH {
+    compare("lock-expired", |side| {
         let mut holder = Running::start(side, &member, &["lock", "l", "--ttl", "2"]);
         holder.await_lines(1);
         let key = holder
@@ -260,7 +258,7 @@ fn a_session_that_expires_is_told() {
             .to_owned();
         let id = key.trim_start_matches("l/").to_owned();
         assert!(
-            ask(Side::Theirs, &member, &["lease", "revoke", &id])
+            ask(Side::peer(), &member, &["lease", "revoke", &id])
                 .status
                 .success()
         );
@@ -271,15 +269,14 @@ fn a_session_that_expires_is_told() {
             .expect("a pipe")
             .read_to_string(&mut said)
             .expect("text");
-        ends.push((status, said));
-    }
-    assert_eq!(ends[0], ends[1]);
-    assert_eq!(ends[1].1, "Error: session expired\n");
+        assert_eq!(said, "Error: session expired\n");
+        Transcript::of("lock l, then lease revoke", outcome(status, "", &said))
+    });
 }
 
 /// What a member holds under all keys.
 fn contents(member: &Member) -> String {
-    text(&ask(Side::Theirs, member, &["get", "", "--prefix"]))
+    text(&ask(Side::peer(), member, &["get", "", "--prefix"]))
 }
 
 /// Runs a transaction that is read from standard input.
@@ -316,9 +313,9 @@ fn a_mirror_follows() {
             .collect();
         write_all(&source, &format!("\n{puts}\n\n"));
     }
-    for row in rows {
-        let mut seen = Vec::new();
-        for side in BOTH {
+    compare("make-mirror", |side| {
+        let mut seen = Transcript::default();
+        for row in rows {
             let mirror = Member::start(&[]);
             let destination = endpoint(&mirror);
             let words: Vec<&str> = ["make-mirror", &destination]
@@ -334,24 +331,22 @@ fn a_mirror_follows() {
                 &["del", "/a/0"],
                 &["put", "/a/last", "4"],
             ] {
-                assert!(ask(Side::Theirs, &source, change).status.success());
+                assert!(ask(Side::peer(), &source, change).status.success());
             }
             wait_for("the changes", || contents(&mirror).contains("last"));
             drop(running);
-            seen.push(contents(&mirror));
+            let copy = contents(&mirror);
+            assert!(!copy.contains("/a/0\n"), "{copy}");
+            seen.add(format!("make-mirror {row:?}"), copy.replace('\n', " "));
             for change in [
                 &["put", "/a/0", "v"][..],
                 &["del", "/a/new"],
                 &["del", "elsewhere"],
                 &["del", "/a/last"],
             ] {
-                assert!(ask(Side::Theirs, &source, change).status.success());
+                assert!(ask(Side::peer(), &source, change).status.success());
             }
         }
-        assert_eq!(seen[0], seen[1], "{row:?}");
-        assert!(
-            seen[1].contains("last") && !seen[1].contains("/a/0\n"),
-            "{seen:?}"
-        );
-    }
+        seen
+    });
 }

@@ -7,10 +7,11 @@ use std::process::{Command, Output};
 
 use simple_dns::rdata::{A, RData, SRV};
 use simple_dns::{CLASS, Name, Packet, QTYPE, RCODE, ResourceRecord, TYPE};
+use testkit::Transcript;
 
-use super::Member;
-use super::offline::{BOTH, Server, ctl, end, run, text};
-use super::side::Side;
+use super::offline::{Server, ctl, end, run, text};
+use super::side::{SIDES, Side};
+use super::{Member, compare};
 
 fn ctl2(side: Side, words: &[&str]) -> Output {
     side.program("etcdctl")
@@ -35,7 +36,7 @@ impl Source {
         let wal = tempfile::tempdir().expect("a directory").keep();
         // Another start on the same log would have the same ids.
         let mut member = Member::start_once(
-            Side::Theirs,
+            Side::peer(),
             &[
                 "--snapshot-count",
                 "20",
@@ -50,7 +51,7 @@ impl Source {
             ctl(&member, &["put", &key, &value]);
             let key = format!("/two/{}", number % 7);
             let set = ctl2(
-                Side::Theirs,
+                Side::peer(),
                 &["--endpoints", &endpoint, "set", &key, &value],
             );
             assert!(set.status.success(), "{set:?}");
@@ -73,12 +74,12 @@ impl Drop for Source {
     }
 }
 
-/// What Google's server says of a copy: the keys of API 2, those of API 3, and whether
+/// What a server says of a copy: the keys of API 2, those of API 3, and whether
 /// it takes new ones.
 fn served(data: &Path, wal: &Path) -> (Vec<String>, String) {
     let wal = format!("--wal-dir={}", wal.display());
     let server = Server::start(
-        Side::Theirs,
+        Side::peer(),
         data,
         &["--force-new-cluster", "--enable-v2", &wal],
     );
@@ -88,7 +89,7 @@ fn served(data: &Path, wal: &Path) -> (Vec<String>, String) {
     let endpoint = format!("http://127.0.0.1:{}", server.client);
     let two = |words: &[&str]| {
         let words = [&["--no-sync", "--endpoints", &endpoint], words].concat();
-        let output = ctl2(Side::Theirs, &words);
+        let output = ctl2(Side::peer(), &words);
         assert!(output.status.success(), "{words:?}: {output:?}");
         text(&output.stdout)
     };
@@ -120,7 +121,7 @@ fn backups_of_api_2_run_with_force_new_cluster() {
     );
     for with_v3 in [true, false] {
         let mut seen = Vec::new();
-        for name in ["theirs", "ours", "utl"] {
+        for name in ["peer", "ours", "utl"] {
             let copy = dir.path().join(format!("{name}-{with_v3}"));
             let (to, log) = (
                 copy.display().to_string(),
@@ -135,7 +136,14 @@ fn backups_of_api_2_run_with_force_new_cluster() {
                 }
                 _ => {
                     words.extend(with_v3.then_some("--with-v3"));
-                    ctl2(BOTH[usize::from(name == "ours")], &words)
+                    ctl2(
+                        if name == "ours" {
+                            Side::Ours
+                        } else {
+                            Side::peer()
+                        },
+                        &words,
+                    )
                 }
             };
             assert!(made.status.success(), "{name}: {made:?}");
@@ -157,13 +165,13 @@ fn backups_of_api_2_find_the_log_by_themselves() {
     ctl(&member, &["put", "three", "3"]);
     end(&mut member);
     let data = member.dir.path().join("data").display().to_string();
-    for side in BOTH {
+    for side in Side::available() {
         let copy = member.dir.path().join(format!("copy{}", side as u8));
         let to = copy.display().to_string();
         let words = ["backup", "--data-dir", &data, "--backup-dir", &to];
         let made = ctl2(side, &[&words[..], &["--with-v3"]].concat());
         assert!(made.status.success(), "{made:?}");
-        let server = Server::start(Side::Theirs, &copy, &["--force-new-cluster"]);
+        let server = Server::start(Side::peer(), &copy, &["--force-new-cluster"]);
         assert_eq!(server.ask(&["get", "three"]), "three\n3\n");
     }
 }
@@ -189,20 +197,27 @@ fn backups_of_api_2_that_can_not_be() {
             "flag needs an argument: -data-dir",
         ),
     ];
-    for (words, expected) in rows {
-        let [theirs, ours] = BOTH.map(|side| {
+    compare("v2-backup-mistakes", |side| {
+        let mut seen = Transcript::default();
+        for (words, expected) in rows {
             let mut command = side.program("etcdctl");
             command.env("ETCDCTL_API", "2").args(*words);
-            let output = command.current_dir(dir.path()).output();
-            let left = Path::new(&to).exists();
+            let output = command
+                .current_dir(dir.path())
+                .output()
+                .expect("etcdctl runs");
+            if side == Side::Ours {
+                assert!(text(&output.stderr).contains(expected), "{output:?}");
+                assert!(!Path::new(&to).exists(), "{words:?} left a directory");
+            }
             let _ = fs::remove_dir_all(&to);
-            (output.expect("etcdctl runs"), left)
-        });
-        assert_eq!(ours.0.status.code(), theirs.0.status.code(), "{words:?}");
-        let said = text(&ours.0.stderr);
-        assert!(said.contains(expected), "{words:?}: {said}");
-        assert!(!ours.1, "{words:?} left a directory");
-    }
+            let line = words
+                .join(" ")
+                .replace(&*dir.path().to_string_lossy(), "DIR");
+            seen.add(line, testkit::outcome(output.status.code(), "", ""));
+        }
+        seen
+    });
     let taken = dir.path().join("taken");
     fs::create_dir_all(taken.join("member/snap/something")).expect("a directory");
     let taken = taken.display().to_string();
@@ -220,7 +235,7 @@ const INSIDE: &str = "KUBEDRILL_TEST_OWN_NETWORK";
 fn in_a_network(name: &str) {
     let command = r#"ip link set lo up
 cp "$0" "$1"; mount --bind "$1" /etc/resolv.conf
-exec "$2" --exact --nocapture "$3""#;
+exec "$2" --exact --ignored --nocapture "$3""#;
     let dir = tempfile::tempdir().expect("a directory");
     let conf = dir.path().join("conf");
     fs::write(
@@ -287,6 +302,7 @@ fn serve_names(names: Vec<(String, u16)>) {
 }
 
 #[test]
+#[ignore = "needs `ip` and Google's etcdctl"]
 fn api_2_finds_endpoints_in_dns() {
     if std::env::var_os(INSIDE).is_none() {
         in_a_network("etcdctl_side_by_side::v2_backup::api_2_finds_endpoints_in_dns");
@@ -298,7 +314,7 @@ fn api_2_finds_endpoints_in_dns() {
         ["", "-blue"].map(|suffix| (format!("_etcd-client{suffix}._tcp.lab.example"), port));
     std::thread::spawn(move || serve_names(names.into()));
     let url = format!("http://127.0.0.1:{port}");
-    let set = ctl2(Side::Theirs, &["--endpoints", &url, "set", "/k", "found"]);
+    let set = ctl2(Side::peer(), &["--endpoints", &url, "set", "/k", "found"]);
     assert!(set.status.success(), "{set:?}");
     let none: &[(&str, &str)] = &[];
     let rows: &[(&[(&str, &str)], &str)] = &[
@@ -327,7 +343,7 @@ fn api_2_finds_endpoints_in_dns() {
         ),
     ];
     for (number, (variables, line)) in rows.iter().enumerate() {
-        let [theirs, ours] = BOTH.map(|side| {
+        let [theirs, ours] = SIDES.map(|side| {
             let mut command = side.program("etcdctl");
             command
                 .env("ETCDCTL_API", "2")

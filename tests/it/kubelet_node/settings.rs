@@ -10,6 +10,7 @@ fn a_kubelet_that_is_set_up_wrongly_says_why() {
         config=/var/lib/kubelet/config.yaml
         flags=/var/lib/kubelet/kubeadm-flags.env
         cp $config /root/config; cp $flags /root/flags
+        answers() ( exec 3<>/dev/tcp/127.0.0.1/10248; printf 'GET /healthz HTTP/1.0\r\n\r\n' >&3; grep -q ^HTTP <&3 )
         last() { journalctl -u kubelet -o cat | grep 'command failed' | tail -1; }
         # Starts it anew, and shows what it says.
         broken() {
@@ -17,7 +18,7 @@ fn a_kubelet_that_is_set_up_wrongly_says_why() {
           until_ok '[ "$(last)" != "$before" ]'
           echo "== $1"; last
           cp /root/config $config; cp /root/flags $flags
-          systemctl restart kubelet; until_ok 'curl -s http://127.0.0.1:10248/healthz'
+          systemctl restart kubelet; until_ok answers
         }
         sed -i 's/containerd.sock/cri-dockerd.sock/' $flags; broken socket
         sed -i 's/^kind: .*/kind: KubeletConfig/' $config; broken kind
@@ -25,7 +26,7 @@ fn a_kubelet_that_is_set_up_wrongly_says_why() {
         : > $config; broken empty
         sed -i 's/--node-ip/--max-pods=30 --node-ip/' $flags; broken refused
         echo "== tuned"; sed -i 's/--node-ip/--max-pods=110 --v=2 --fail-swap-on --node-ip/' $flags
-        systemctl restart kubelet; until_ok 'curl -s http://127.0.0.1:10248/healthz'; systemctl is-active kubelet
+        systemctl restart kubelet; until_ok answers; systemctl is-active kubelet
         "#,
     );
     for (name, said) in [
@@ -95,8 +96,8 @@ fn what_kubeadm_leaves_on_the_disk_is_there() {
     let text = on_control_plane(
         r#"
         echo "== mode"; stat -c %a /var/lib/etcd
-        echo "== issuer"; openssl x509 -noout -issuer -subject -in /var/lib/kubelet/pki/kubelet.crt
-        openssl x509 -noout -issuer -in /var/lib/kubelet/pki/kubelet-client-current.pem
+        echo "== serving"; cat /var/lib/kubelet/pki/kubelet.crt
+        echo "== client"; cat /var/lib/kubelet/pki/kubelet-client-current.pem
         echo "== runtime"; crictl inspect "$(newest etcd)" | grep runtimeType
         echo "== service"; service kubelet stop; service kubelet status | grep Active:; service kubelet start
         service kubelet status | grep Active:; service kubelet; service --status-all | grep -o 'kubelet.service *loaded active'
@@ -116,13 +117,17 @@ fn what_kubeadm_leaves_on_the_disk_is_there() {
         "#,
     );
     assert_eq!(section(&text, "mode"), "700\n");
-    let issuer = section(&text, "issuer");
+    let [serving, client] = ["serving", "client"].map(|name| {
+        let (_, pem) =
+            x509_parser::pem::parse_x509_pem(section(&text, name).as_bytes()).expect("PEM");
+        let certificate = pem.parse_x509().expect("a certificate");
+        format!("{} by {}", certificate.subject(), certificate.issuer())
+    });
     assert!(
-        issuer.contains("controlplane-ca@")
-            && issuer.contains("CN = controlplane@")
-            && issuer.contains("CN = kubernetes\n"),
-        "{issuer}"
+        serving.starts_with("CN=controlplane@") && serving.contains(" by CN=controlplane-ca@"),
+        "{serving}"
     );
+    assert!(client.ends_with(" by CN=kubernetes"), "{client}");
     assert!(section(&text, "runtime").contains("io.containerd.runc.v2"));
     let service: Vec<&str> = section(&text, "service").lines().map(str::trim).collect();
     assert!(

@@ -101,6 +101,7 @@ async fn until_healthy(endpoints: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Google's programs to open our files"]
 async fn one_member_answers_googles_etcdctl() {
     let dir = tempfile::tempdir().expect("a directory");
     let ports = pairs(1);
@@ -156,6 +157,7 @@ async fn one_member_answers_googles_etcdctl() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Google's etcd as a cluster member"]
 async fn a_cluster_may_mix_our_members_with_googles() {
     let dir = tempfile::tempdir().expect("a directory");
     let ports = pairs(3);
@@ -240,6 +242,7 @@ fn certificates(dir: &Path) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Google's etcd as a cluster member"]
 async fn over_tls_only_certificates_of_the_ca_get_in() {
     let dir = tempfile::tempdir().expect("a directory");
     let ports = pairs(2);

@@ -4,8 +4,9 @@ use std::fs;
 
 use rustls::pki_types::ServerName;
 use serde_json::Value;
+use testkit::Transcript;
 
-use super::super::{Member, Side};
+use super::super::{Member, SIDES, Side};
 use super::{Answer, connect, exchange};
 use crate::etcd_cluster::Certificates;
 
@@ -124,17 +125,16 @@ impl Secured {
 
 #[test]
 fn certificates_name_v2_users_alike() {
-    let sides = [Side::Theirs, Side::Ours].map(Secured::start);
-    let mut differences = Vec::new();
-    for line in ROWS.lines().filter(|line| !line.is_empty()) {
-        let (name, row) = line.split_once(' ').expect("a name and a row");
-        let [theirs, ours] = sides.each_ref().map(|side| side.ask(name, row));
-        if theirs != ours {
-            differences.push(format!("{line}\n  theirs: {theirs:?}\n  ours:   {ours:?}"));
+    testkit::compare("etcd/v2-certificates", SIDES, |side| {
+        let member = Secured::start(side);
+        let mut seen = Transcript::default();
+        for line in ROWS.lines().filter(|line| !line.is_empty()) {
+            let (name, row) = line.split_once(' ').expect("a name and a row");
+            seen.add(line, member.ask(name, row));
         }
-    }
-    assert!(differences.is_empty(), "{}", differences.join("\n"));
-    let [theirs, ours] = sides.each_ref().map(Secured::warnings);
-    assert_eq!(theirs, ours);
-    assert!(theirs.len() > 10, "{theirs:?}");
+        let warnings = member.warnings();
+        assert!(warnings.len() > 10, "{warnings:?}");
+        seen.add_lines("log", warnings);
+        seen
+    });
 }

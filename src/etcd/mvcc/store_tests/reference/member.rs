@@ -84,9 +84,7 @@ impl Reference {
 
     /// Stops it and returns its database file.
     pub fn stop(&mut self) -> PathBuf {
-        let id = self.child.id().to_string();
-        let asked = Command::new("kill").args(["-TERM", &id]).status();
-        assert!(asked.unwrap().success());
+        testkit::signal(self.child.id(), "TERM");
         self.child.wait().unwrap();
         self.dir.path().join("member/snap/db")
     }

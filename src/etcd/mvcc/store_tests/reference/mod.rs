@@ -8,6 +8,7 @@ mod watches;
 use std::path::Path;
 use std::process::Command;
 
+use testkit::Transcript;
 use wire::raftpb::{ConfChange, ConfChangeType, ConfState};
 
 use super::*;
@@ -15,26 +16,54 @@ use crate::Member;
 use dice::{Dice, random_put, random_txn};
 use member::{Clients, Reference, binary, free_url};
 
-/// What both answered, without what differs between clusters.
-fn outcome<T: PartialEq + std::fmt::Debug>(
+/// Checks our answer against the reference's, if it runs, and returns the encoded answer.
+/// `clear` removes what differs between clusters.
+fn outcome<T: PartialEq + std::fmt::Debug + prost::Message>(
     mine: Result<T>,
-    theirs: std::result::Result<tonic::Response<T>, tonic::Status>,
+    theirs: Option<std::result::Result<tonic::Response<T>, tonic::Status>>,
     clear: impl Fn(&mut T),
     what: &str,
-) {
-    match (mine, theirs) {
-        (Ok(mut mine), Ok(theirs)) => {
-            let mut theirs = theirs.into_inner();
-            clear(&mut mine);
-            clear(&mut theirs);
-            assert_eq!(mine, theirs, "{what}");
-        }
-        (Err(mine), Err(theirs)) => {
-            assert_eq!(mine.to_string(), theirs.message(), "{what}");
-            assert_eq!(mine.code(), theirs.code() as i32, "{what}");
-        }
-        (mine, theirs) => panic!("{what}: mine {mine:?}, theirs {theirs:?}"),
+) -> Vec<u8> {
+    let cleared = |mut answer| {
+        clear(&mut answer);
+        answer
+    };
+    let mine = mine
+        .map(cleared)
+        .map_err(|error| format!("{} {error}", error.code()));
+    if let Some(theirs) = theirs {
+        let theirs = theirs
+            .map(|answer| cleared(answer.into_inner()))
+            .map_err(|error| format!("{} {}", error.code() as i32, error.message()));
+        assert_eq!(mine, theirs, "{what}");
     }
+    mine.map_or_else(String::into_bytes, |answer| answer.encode_to_vec())
+}
+
+/// Starts the reference and connects to it, in live mode only.
+async fn start_if_live() -> (Option<Reference>, Option<Clients>) {
+    if !testkit::is_live() {
+        return (None, None);
+    }
+    let mut reference = Reference::start();
+    let clients = reference.connect().await;
+    (Some(reference), Some(clients))
+}
+
+/// Compares answers with their recording. In live mode, the caller has already checked each
+/// of them against the reference, so they are the reference's answers too.
+fn check_recording(name: &str, answers: &Transcript) {
+    testkit::check(name, Some(answers.clone()), answers);
+}
+
+/// The reference's answer to a request, if it runs.
+macro_rules! ask {
+    ($clients:ident.$client:ident.$call:ident, $request:expr) => {
+        match $clients {
+            Some(clients) => Some(clients.$client.$call($request.clone()).await),
+            None => None,
+        }
+    };
 }
 
 fn only_revision(header: &mut Option<pb::ResponseHeader>) {
@@ -51,7 +80,7 @@ macro_rules! compare {
     ) => {{
         let request = $request;
         let what = format!("{request:?}");
-        let theirs = $clients.$client.$call(request.clone()).await;
+        let theirs = ask!($clients.$client.$call, request);
         let mine = $bench.apply(pb::InternalRaftRequest {
             $field: Some(request),
             ..Default::default()
@@ -60,7 +89,7 @@ macro_rules! compare {
             Response::$kind(answer) => answer,
             other => panic!("{what}: {other:?}"),
         });
-        outcome(mine, theirs, |a| only_revision(&mut a.header), &what);
+        outcome(mine, theirs, |a| only_revision(&mut a.header), &what)
     }};
 }
 
@@ -69,26 +98,25 @@ fn clear_txn(txn: &mut pb::TxnResponse) {
     only_revision(&mut txn.header);
 }
 
-async fn random_txn_step(dice: &mut Dice, bench: &Bench, clients: &mut Clients) {
+async fn random_txn_step(dice: &mut Dice, bench: &Bench, clients: Option<&mut Clients>) -> Vec<u8> {
     let txn = random_txn(dice, 2);
     let what = format!("{txn:?}");
-    let theirs = clients.kv.txn(txn.clone()).await;
+    let theirs = ask!(clients.kv.txn, txn);
     if let Err(refused) = crate::check_txn_request(&txn, 128) {
-        outcome(Err(refused), theirs, clear_txn, &what);
-        return;
+        return outcome(Err(refused), theirs, clear_txn, &what);
     }
     let mine = match crate::is_read_only(&txn) {
         true => bench.store.read_txn(&crate::AuthInfo::default(), &txn),
         false => bench.txn(txn),
     };
-    outcome(mine, theirs, clear_txn, &what);
+    outcome(mine, theirs, clear_txn, &what)
 }
 
-async fn random_step(dice: &mut Dice, bench: &Bench, clients: &mut Clients) {
+async fn random_step(dice: &mut Dice, bench: &Bench, clients: Option<&mut Clients>) -> Vec<u8> {
     match dice.roll(20) {
         0..=7 => {
             let request = random_put(dice);
-            compare!(bench, Put, put, request, clients.kv.put);
+            compare!(bench, Put, put, request, clients.kv.put)
         }
         8..=10 => {
             let request = pb::DeleteRangeRequest {
@@ -101,7 +129,7 @@ async fn random_step(dice: &mut Dice, bench: &Bench, clients: &mut Clients) {
                 delete_range,
                 request,
                 clients.kv.delete_range
-            );
+            )
         }
         11..=15 => random_txn_step(dice, bench, clients).await,
         16 => {
@@ -115,7 +143,7 @@ async fn random_step(dice: &mut Dice, bench: &Bench, clients: &mut Clients) {
                 lease_grant,
                 request,
                 clients.lease.lease_grant
-            );
+            )
         }
         17 => {
             let request = pb::LeaseRevokeRequest {
@@ -127,7 +155,7 @@ async fn random_step(dice: &mut Dice, bench: &Bench, clients: &mut Clients) {
                 lease_revoke,
                 request,
                 clients.lease.lease_revoke
-            );
+            )
         }
         18 => {
             let revision = bench.store.revision() + 1 - dice.roll(40) as i64;
@@ -135,8 +163,9 @@ async fn random_step(dice: &mut Dice, bench: &Bench, clients: &mut Clients) {
                 revision,
                 physical: true,
             };
-            compare!(bench, Compaction, compaction, request, clients.kv.compact);
+            let answer = compare!(bench, Compaction, compaction, request, clients.kv.compact);
             while bench.store.compact_step().unwrap() {}
+            answer
         }
         _ => {
             let revision = bench.store.revision() + 1 - dice.roll(30) as i64;
@@ -152,7 +181,7 @@ async fn random_step(dice: &mut Dice, bench: &Bench, clients: &mut Clients) {
                 ..range(&dice.key(), "\0")
             };
             let what = format!("{request:?}");
-            let theirs = clients.kv.range(request.clone()).await;
+            let theirs = ask!(clients.kv.range, request);
             let mine = bench.store.range(&crate::AuthInfo::default(), &request);
             // Equal values may come in any order; only one order of keys is defined.
             let clear = |a: &mut pb::RangeResponse| {
@@ -162,12 +191,17 @@ async fn random_step(dice: &mut Dice, bench: &Bench, clients: &mut Clients) {
                 }
                 a.kvs.sort_by(|a, b| a.key.cmp(&b.key));
             };
-            outcome(mine, theirs, clear, &what);
+            outcome(mine, theirs, clear, &what)
         }
     }
 }
 
-async fn compare_hashes(bench: &Bench, clients: &mut Clients, dice: &mut Dice) {
+async fn compare_hashes(
+    bench: &Bench,
+    clients: &mut Option<Clients>,
+    dice: &mut Dice,
+    seen: &mut Transcript,
+) {
     let newest = bench.store.revision();
     let oldest = bench.store.compact_revision().max(1);
     for revision in [
@@ -176,8 +210,18 @@ async fn compare_hashes(bench: &Bench, clients: &mut Clients, dice: &mut Dice) {
         oldest + dice.roll((newest - oldest + 1) as u64) as i64,
     ] {
         let (mine, _) = bench.store.hash_kv(revision).unwrap();
-        let theirs = clients.hash_kv(revision).await;
-        assert_eq!((mine.hash, mine.compact_revision), theirs, "at {revision}");
+        let (hash, compacted) = (mine.hash, mine.compact_revision);
+        if let Some(clients) = clients {
+            assert_eq!(
+                (hash, compacted),
+                clients.hash_kv(revision).await,
+                "at {revision}"
+            );
+        }
+        seen.add(
+            format!("hash at revision {revision}"),
+            format!("{hash}, compacted at {compacted}"),
+        );
     }
 }
 
@@ -196,25 +240,32 @@ fn the_same_requests_give_the_same_answers_and_hashes() {
 }
 
 fn same_answers(seed: u64) {
-    let mut reference = Reference::start();
     runtime().block_on(async {
-        let mut clients = reference.connect().await;
-        let mut bench = Bench::new();
+        let (_reference, mut clients) = start_if_live().await;
+        let bench = Bench::new();
         let mut dice = Dice(seed);
+        let (mut seen, mut answers) = (Transcript::default(), Vec::new());
         for n in 0..1000 {
-            random_step(&mut dice, &bench, &mut clients).await;
-            if n % 50 == 0 {
-                compare_hashes(&bench, &mut clients, &mut dice).await;
-            }
+            answers.extend(random_step(&mut dice, &bench, clients.as_mut()).await);
             if n % 200 == 199 {
                 bench.store.commit().unwrap();
             }
+            if n % 50 == 0 || n == 999 {
+                seen.add(
+                    format!("answers up to request {n}"),
+                    testkit::digest(&answers),
+                );
+                answers.clear();
+                compare_hashes(&bench, &mut clients, &mut dice, &mut seen).await;
+            }
         }
         // The hash that a compaction leaves is not stored; a restart forgets it.
-        compare_hashes(&bench, &mut clients, &mut dice).await;
-        bench = bench.reopen();
-        let (mine, _) = bench.store.hash_kv(0).unwrap();
-        assert_eq!(mine.hash, clients.hash_kv(0).await.0);
+        let (mine, _) = bench.reopen().store.hash_kv(0).unwrap();
+        if let Some(clients) = &mut clients {
+            assert_eq!(mine.hash, clients.hash_kv(0).await.0);
+        }
+        seen.add("hash at the end", mine.hash);
+        check_recording(&format!("etcd/random-requests-{seed}"), &seen);
     });
 }
 
@@ -230,6 +281,7 @@ fn snapshot_status(path: &Path) -> String {
 }
 
 #[test]
+#[ignore = "needs Google's etcd: the database depends on its ports"]
 fn a_database_of_the_reference_opens_here_and_stays_as_it_is() {
     let mut reference = Reference::start();
     let (hash, kvs) = runtime().block_on(async {
@@ -237,7 +289,7 @@ fn a_database_of_the_reference_opens_here_and_stays_as_it_is() {
         let bench = Bench::new();
         let mut dice = Dice(7);
         for _ in 0..300 {
-            random_step(&mut dice, &bench, &mut clients).await;
+            random_step(&mut dice, &bench, Some(&mut clients)).await;
         }
         let everything = clients.kv.range(range("\0", "\0")).await.unwrap();
         (clients.hash_kv(0).await, everything.into_inner().kvs)
@@ -319,6 +371,7 @@ fn bootstrap(bench: &Bench, peer: &str, client: &str) {
 }
 
 #[test]
+#[ignore = "needs Google's etcd: the database depends on its ports"]
 fn the_whole_database_hashes_as_the_reference_hashes_it() {
     let mut reference = Reference::start();
     runtime().block_on(async {
@@ -327,7 +380,7 @@ fn the_whole_database_hashes_as_the_reference_hashes_it() {
         bootstrap(&bench, &reference.peer, &reference.client);
         let mut dice = Dice(99);
         for n in 0..400 {
-            random_step(&mut dice, &bench, &mut clients).await;
+            random_step(&mut dice, &bench, Some(&mut clients)).await;
             if n % 40 == 0 {
                 let theirs = clients.maintenance.hash(pb::HashRequest {}).await;
                 let mine = bench.store.hash().unwrap().0;
@@ -338,6 +391,7 @@ fn the_whole_database_hashes_as_the_reference_hashes_it() {
 }
 
 #[test]
+#[ignore = "needs Google's programs to open our files"]
 fn the_reference_restores_and_serves_a_database_made_here() {
     let bench = Bench::new();
     let mut dice = Dice(77);

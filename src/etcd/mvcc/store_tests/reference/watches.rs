@@ -73,13 +73,13 @@ async fn theirs(clients: &mut Clients, request: pb::WatchCreateRequest) -> Seen 
 
 #[test]
 fn watches_of_the_past_show_the_same_events() {
-    let mut reference = Reference::start();
     runtime().block_on(async {
-        let mut clients = reference.connect().await;
+        let (_reference, mut clients) = start_if_live().await;
+        let mut answers = Transcript::default();
         let bench = Bench::new();
         let mut dice = Dice(31);
         for _ in 0..600 {
-            random_step(&mut dice, &bench, &mut clients).await;
+            random_step(&mut dice, &bench, clients.as_mut()).await;
         }
         let newest = bench.store.revision();
         for n in 0..60 {
@@ -96,8 +96,27 @@ fn watches_of_the_past_show_the_same_events() {
                 prev_kv: dice.roll(2) == 0,
                 ..Default::default()
             };
-            let seen = theirs(&mut clients, request.clone()).await;
-            assert_eq!(mine(&bench, &request), seen, "watch {n}: {request:?}");
+            let seen = mine(&bench, &request);
+            if let Some(clients) = &mut clients {
+                assert_eq!(
+                    seen,
+                    theirs(clients, request.clone()).await,
+                    "watch {n}: {request:?}"
+                );
+            }
+            let answer = match seen {
+                Ok(events) => {
+                    let bytes =
+                        Vec::from_iter(events.iter().flat_map(prost::Message::encode_to_vec));
+                    format!("{} events: {}", events.len(), testkit::digest(&bytes))
+                }
+                Err(revision) => format!("compacted at {revision}"),
+            };
+            answers.add(
+                format!("watch {n}: {:?} from revision {start}", request.key),
+                answer,
+            );
         }
+        check_recording("etcd/random-watches", &answers);
     });
 }

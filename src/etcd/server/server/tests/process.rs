@@ -142,8 +142,7 @@ impl Member {
 
     /// SIGTERM, and waits.
     pub(crate) fn stop(mut self) {
-        let id = self.0.id().to_string();
-        assert!(Command::new("kill").arg(&id).status().unwrap().success());
+        testkit::signal(self.0.id(), "TERM");
         let until = Instant::now() + Duration::from_secs(20);
         while self.0.try_wait().unwrap().is_none() {
             assert!(Instant::now() < until, "the member does not stop");
