@@ -33,7 +33,7 @@ impl Transcript {
         self.0.push((printable(question), lines.join("\n")));
     }
 
-    /// The first answer to a question.
+    /// The first response to a question.
     ///
     /// # Panics
     /// If the question was not asked, which means that the recording is stale.
@@ -184,7 +184,7 @@ pub fn digest(bytes: &[u8]) -> String {
     format!("{} bytes, FNV-1a {hash:016x}", bytes.len())
 }
 
-/// The result of a command as an answer. A status of `None` means that a signal ended it.
+/// The result of a command as a response. A status of `None` means that a signal ended it.
 pub fn outcome(status: Option<i32>, stdout: &str, stderr: &str) -> String {
     let mut out = status.map_or("killed".into(), |status| format!("exit status {status}"));
     for (name, text) in [("stdout", stdout), ("stderr", stderr)] {

@@ -85,7 +85,7 @@ impl Etcd {
 
 impl Drop for Etcd {
     fn drop(&mut self) {
-        // Only where a test fails half-way is it still running.
+        // It is only still running if the test failed.
         let _ = self.process.kill();
         let _ = self.process.wait();
     }
@@ -98,7 +98,7 @@ struct Status {
     size: String,
 }
 
-/// What the reference says of a database; it checks it as well.
+/// The output of `etcdutl snapshot status`, which also checks the file.
 fn status(db: &Path) -> Status {
     let output = Command::new(reference("3.5/etcdutl"))
         .args(["snapshot", "status", "-w", "fields"])
@@ -202,7 +202,7 @@ fn files_cross_over_between_the_reference_and_this_engine() {
     etcd.ctl(&["lease", "grant", "10000"], "");
     etcd.stop();
 
-    // Theirs, read here: kept open by nobody, without a free list.
+    // Read etcd's file, which has no freelist.
     let db = ours(&path);
     assert_eq!(db.begin_read().unwrap().meta().freelist, NO_FREELIST);
     assert_eq!(db.check().unwrap(), []);
@@ -228,7 +228,7 @@ fn files_cross_over_between_the_reference_and_this_engine() {
     let changed = status_unlocked(&db, &path);
     assert_eq!((&changed.hash, &changed.keys), (&said.hash, &said.keys));
 
-    // Ours from the first byte, in their place.
+    // Replace it with a file written entirely by us.
     let written = directory.path().join("written");
     let db = copy(&ours(&path), &written, Options::default());
     let copied = status_unlocked(&db, &written);
@@ -243,7 +243,7 @@ fn files_cross_over_between_the_reference_and_this_engine() {
     assert_eq!(status(&path), copied);
     std::fs::rename(&written, &path).unwrap();
 
-    // Their member takes it over, reads all of it and writes on.
+    // etcd opens it, reads everything and continues writing.
     let etcd = Etcd::start(directory.path());
     let keys = etcd.ctl(&["get", "--prefix", "", "--count-only", "-w", "fields"], "");
     assert!(keys.contains("\"Count\" : 6031"), "{keys}");

@@ -1,4 +1,4 @@
-//! The applet as a whole, under Google's etcdctl and beside Google's etcd.
+//! End-to-end tests of `etcd`, driven by Google's etcdctl and compared with Google's etcd.
 
 use std::{
     fs,

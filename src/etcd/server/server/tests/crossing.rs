@@ -1,4 +1,4 @@
-//! Ours and the reference's on the same data directories and in the same clusters.
+//! Interoperability with Google's etcd: shared data directories and mixed clusters.
 
 use std::time::{Duration, Instant};
 
