@@ -40,8 +40,8 @@ pub fn map<'a>(object: &'a Value, path: &str) -> Option<&'a Map<String, Value>> 
     at(object, path).as_object()
 }
 
-/// Sets the value at `path`, making the maps on the way (and replacing anything
-/// on the way that is no map).
+/// Sets the value at `path`, creating intermediate maps and replacing any non-map values in the
+/// way.
 pub fn set(object: &mut Value, path: &str, value: Value) {
     let mut here = object;
     for step in path.split('.') {

@@ -1,4 +1,4 @@
-//! The REST interface: one function a verb, shared ground here.
+//! The REST API. Each verb has a handler in a submodule; the shared code is here.
 
 use std::sync::Arc;
 
@@ -37,22 +37,22 @@ pub mod watch;
 
 /// A response's body.
 pub type Body = net::http::Body;
-/// What a handler comes to.
+/// A handler's result.
 pub type Answer = Result<Response<Body>, Failure>;
 
-/// One request's surroundings.
+/// The context of one request.
 pub struct Context {
     /// The server.
     pub app: Arc<App>,
-    /// Who asks (after impersonation).
+    /// The user, after impersonation.
     pub user: User,
-    /// What is asked.
+    /// The parsed request.
     pub info: RequestInfo,
     /// Query parameters.
     pub query: Query,
-    /// The wanted form.
+    /// The negotiated response format.
     pub accept: Accept,
-    /// The first word of the client's name: the default field manager.
+    /// The first word of the `User-Agent`: the default field manager.
     pub agent: String,
     /// The body's media type, without parameters.
     pub content_type: String,
@@ -97,7 +97,7 @@ pub fn json_response(code: u16, value: &Value) -> Response<Body> {
     response
 }
 
-/// A refusal as a response, in the wanted form.
+/// An error response in JSON or YAML.
 pub fn failure(failure: &Failure, yaml: bool) -> Response<Body> {
     let mut response = formatted(failure.code, &failure.to_value(), yaml);
     if let Some(seconds) = failure
@@ -134,7 +134,7 @@ pub fn warn(response: &mut Response<Body>, warnings: &[String]) {
 }
 
 impl Context {
-    /// One object as an answer, shaped as the client wants it.
+    /// Responds with one object in the negotiated format.
     pub fn object(&self, resource: &Resource, code: u16, object: &Value) -> Answer {
         let shown = match &self.accept.shape {
             Shape::Plain => {

@@ -1,4 +1,4 @@
-//! The applet `kube-apiserver`: flags, certificates, the listener.
+//! The `kube-apiserver` program: flags, certificates, the listener.
 
 use std::ffi::OsString;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -163,7 +163,7 @@ const FLAGS: Table = Table {
     beyond: include_str!("flags/kube-apiserver.txt"),
 };
 
-/// The applet.
+/// Runs `kube-apiserver`.
 pub fn run_apiserver(args: Vec<OsString>) -> ExitCode {
     component::run("kube-apiserver", args, FLAGS, |flags| {
         Box::pin(serve(flags))
@@ -274,7 +274,7 @@ fn tokens(flags: &Flags) -> Result<Tokens, String> {
     .map_err(|e| format!("service account keys: {e}"))
 }
 
-/// The check behind a token: namespace, account and (if bound) Pod are still there.
+/// Checks that a token's namespace, service account and bound Pod still exist.
 fn alive(caches: &Arc<Caches>) -> crate::token::Alive {
     let [accounts, pods] =
         [&resources::SERVICE_ACCOUNTS, &resources::PODS].map(|kind| (kind, caches.of(kind)));
@@ -440,8 +440,8 @@ async fn serve(flags: Flags) -> Result<(), String> {
     Ok(())
 }
 
-/// Fills the caches that users and their rights are judged by, lest the first requests be
-/// refused. Without etcd it gives up soon: then there are other answers to give.
+/// Warms the authentication and authorization caches, so that the first requests aren't denied.
+/// Gives up quickly if etcd is down.
 async fn fill_caches(app: &App) {
     let kinds = [
         &resources::CLUSTER_ROLES,
@@ -458,8 +458,8 @@ async fn fill_caches(app: &App) {
     futures_util::future::join_all(filled).await;
 }
 
-/// Like the reference, waits a while for etcd and then gives up, so that whoever
-/// supervises the process sees it fail.
+/// Like the reference, waits a while for etcd and then gives up, so that the supervisor sees it
+/// fail.
 async fn wait_for_etcd(app: &App) {
     for _ in 0..20 {
         if app.etcd.probe(Duration::from_secs(1)).await.is_ok() {

@@ -1,5 +1,4 @@
-//! One request from the socket to the answer: authentication, impersonation,
-//! authorization, dispatch.
+//! The request pipeline: authentication, impersonation, authorization, dispatch.
 
 use std::sync::Arc;
 
@@ -22,10 +21,10 @@ use crate::rest::{
 };
 use crate::status::Failure;
 
-/// The largest body that is read (as the reference's limit).
+/// Maximum request body size in bytes, as in Kubernetes.
 const MAX_BODY: usize = 3 * 1024 * 1024;
 
-/// Answers one request.
+/// Handles one request.
 pub async fn handle(
     app: Arc<App>,
     certificates: Arc<Vec<CertificateDer<'static>>>,
@@ -113,7 +112,7 @@ async fn answer(
     dispatch(&context, request).await
 }
 
-/// Replaces the user where the request asks for it and the user may.
+/// Applies the impersonation headers, if the user is allowed to use them.
 fn impersonate(app: &App, user: User, headers: &HeaderMap) -> Result<User, Failure> {
     let name = header(headers, "impersonate-user");
     let groups: Vec<String> = headers

@@ -21,11 +21,11 @@ struct PublicKey {
     bits: Vec<u8>,
 }
 
-/// Answers whether the object behind a token still lives: namespace, service
-/// account, its uid, the bound Pod.
+/// Checks that the objects behind a token still exist: namespace, service account, its uid, the
+/// bound Pod.
 pub type Alive = Arc<dyn Fn(&Value) -> bool + Send + Sync>;
 
-/// Makes and checks tokens.
+/// Issues and verifies tokens.
 #[derive(Clone, Default)]
 pub struct Tokens {
     signer: Option<(Arc<dyn SigningKey>, String)>,
@@ -116,7 +116,7 @@ impl Tokens {
         self.issuers.first().map_or("", String::as_str)
     }
 
-    /// Signs claims; none if there is no signing key.
+    /// Signs claims; `None` if there is no signing key.
     pub fn sign(&self, claims: &Value) -> Option<String> {
         let (key, id) = self.signer.as_ref()?;
         let schemes = [
@@ -140,7 +140,7 @@ impl Tokens {
         Some(format!("{text}.{}", B64.encode(signature)))
     }
 
-    /// The claims of a token with a good signature; nothing else is looked at.
+    /// Returns a token's claims if its signature is valid. The claims aren't checked.
     fn verify(&self, token: &str) -> Option<Value> {
         let mut parts = token.split('.');
         let (header, claims, signature) = (parts.next()?, parts.next()?, parts.next()?);
@@ -178,7 +178,7 @@ impl Tokens {
         serde_json::from_slice(&B64.decode(claims).ok()?).ok()
     }
 
-    /// The user of a token that is good now.
+    /// The user of a currently valid token.
     pub fn authenticate(&self, token: &str, now: i64) -> Option<User> {
         let claims = self.verify(token)?;
         let text = |path: &str| kube_api::object::text(&claims, path).to_string();
@@ -240,7 +240,7 @@ impl Tokens {
     }
 }
 
-/// ASN.1 to the two fixed halves of a web token's signature.
+/// Converts an ASN.1 signature to JWT's fixed-width `r || s` form.
 fn raw_signature(der: &[u8]) -> Option<Vec<u8>> {
     let body = der.strip_prefix(&[0x30])?;
     let (length, mut rest) = body.split_first()?;
@@ -260,7 +260,7 @@ fn raw_signature(der: &[u8]) -> Option<Vec<u8>> {
     Some(out)
 }
 
-/// The two fixed halves to ASN.1.
+/// Converts a fixed-width `r || s` signature to ASN.1.
 fn der_signature(raw: &[u8]) -> Option<Vec<u8>> {
     if raw.len() != 64 {
         return None;

@@ -145,7 +145,7 @@ impl Store {
         }
     }
 
-    /// Lists and watches for ever.
+    /// Lists and watches forever.
     pub async fn run(self: Arc<Self>, client: Client) {
         let mut pause = Duration::from_millis(50);
         let mut failures = 0_u32;
@@ -154,7 +154,7 @@ impl Store {
                 Ok(()) => (pause, failures) = (Duration::from_millis(50), 0),
                 Err(error) => {
                     failures += 1;
-                    // A moment's silence is no news, and a long one is told less often.
+                    // Don't log brief outages, and log long ones less and less often.
                     if failures > 4 && failures.is_power_of_two() {
                         go::klog::warning(&format!(
                             "failed to list *v1.{}: {error}",

@@ -1,5 +1,4 @@
-//! What every namespace has: the service account `default` and the ConfigMap with
-//! the cluster's root certificate.
+//! Gives every namespace its `default` service account and the root CA ConfigMap.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! ClusterRoles that are put together from others, which they select by label.
+//! Aggregates ClusterRoles from the roles that they select by label.
 //! (`pkg/controller/clusterroleaggregation`, 1.37.)
 
 use std::sync::Arc;
@@ -17,7 +17,7 @@ pub fn start(shared: &Arc<Shared>) {
     let store = shared.store("clusterroles");
     let all = Arc::downgrade(&store);
     store.on_change(move |_, _| {
-        // Who selects whom is not known beforehand, and they are few.
+        // Any role may select this one, and there are few, so check them all.
         for role in all.upgrade().iter().flat_map(|store| store.all()) {
             if at(&role, "aggregationRule").is_object() {
                 wake.add(object::name(&role));

@@ -1,6 +1,5 @@
-//! Whose children are whose: a set lets go of what does not match it any more, and adopts
-//! orphans that do; so does a Deployment with its sets.
-//! (`pkg/controller/controller_ref_manager.go`, 1.32.)
+//! Adoption and release: a controller adopts orphans that match its selector, and releases children
+//! that no longer do. (`pkg/controller/controller_ref_manager.go`, 1.32.)
 
 use std::sync::Arc;
 
@@ -11,7 +10,8 @@ use serde_json::{Value, json};
 
 use super::{Shared, owned_by, owner};
 
-/// The children of `set`, one of `sets`, among `all`, as far as `counts` says that they count.
+/// Adopts and releases the objects in `all` for `set`, and returns its children. Only objects that
+/// satisfy `counts` are considered.
 pub(super) async fn claim(
     shared: &Shared,
     sets: &Store,
@@ -30,7 +30,7 @@ pub(super) async fn claim(
             if matches {
                 mine.push(child);
             } else if !object::deleting(set) {
-                // It was relabelled away: let it go.
+                // Its labels no longer match, so release it.
                 let mut owners = list(&child, "metadata.ownerReferences").to_vec();
                 owners.retain(|owner| text(owner, "uid") != object::uid(set));
                 set_owners(shared, all, &child, json!(owners)).await?;

@@ -1,4 +1,4 @@
-//! DaemonSets: one Pod a node that it fits. (`pkg/controller/daemon`, 1.32.)
+//! The DaemonSet controller: runs one Pod on each eligible node. (`pkg/controller/daemon`, 1.32.)
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -69,7 +69,7 @@ pub fn start(shared: &Arc<Shared>) {
     });
 }
 
-/// What every daemon's Pod tolerates, so that it stays on troubled nodes.
+/// Adds the tolerations that keep DaemonSet Pods on unhealthy nodes.
 fn tolerations(spec: &mut Value) {
     let mut all = list(spec, "tolerations").to_vec();
     let mut wanted = vec![

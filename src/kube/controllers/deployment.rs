@@ -1,4 +1,4 @@
-//! Deployments: one ReplicaSet a template, rolled over within limits.
+//! The Deployment controller: keeps one ReplicaSet per template and rolls out between them.
 //! (`pkg/controller/deployment`, 1.32.)
 
 use std::sync::Arc;
@@ -269,7 +269,7 @@ impl Controller {
                     if same && owned_by(&there, object::uid(deployment)) {
                         return Ok(there);
                     }
-                    // The name is taken by another template: the next hash.
+                    // Hash collision with another template; try the next salt.
                     salt += 1;
                     let mut bumped = deployment.clone();
                     set(&mut bumped, "status.collisionCount", json!(salt));
@@ -335,7 +335,7 @@ impl Controller {
         Ok(())
     }
 
-    /// If the wanted number changed, spreads the change over the ReplicaSets.
+    /// If the desired replica count changed, distributes the change across the ReplicaSets.
     async fn scaled(
         &self,
         deployment: &Value,
@@ -461,7 +461,7 @@ impl Controller {
         Ok(())
     }
 
-    /// Old ReplicaSets beyond the history limit go.
+    /// Deletes old ReplicaSets beyond the history limit.
     async fn cleanup(&self, deployment: &Value, sets: &[Value], new: usize) -> Result<()> {
         let limit = usize::try_from(int(deployment, "spec.revisionHistoryLimit").unwrap_or(10))
             .unwrap_or(0);
@@ -497,7 +497,7 @@ impl Controller {
         Ok(())
     }
 
-    /// Comes back when the deadline of an unfinished roll-out has passed.
+    /// Requeues the Deployment for when its progress deadline expires.
     fn watch_deadline(&self, key: &str, deployment: &Value) {
         let Some(seconds) = int(deployment, "spec.progressDeadlineSeconds") else {
             return;
@@ -544,7 +544,7 @@ impl Controller {
     }
 }
 
-/// Annotations travel from a Deployment to its ReplicaSets, but for its own bookkeeping.
+/// Copies a Deployment's annotations to a ReplicaSet, except the bookkeeping ones.
 fn copy_annotations(deployment: &Value, set: &mut Value) {
     for (key, value) in object::map(deployment, "metadata.annotations")
         .into_iter()

@@ -1,4 +1,5 @@
-//! How many Pods of a disruption budget may go. (`pkg/controller/disruption`, 1.32.)
+//! Computes how many disruptions each PodDisruptionBudget allows. (`pkg/controller/disruption`,
+//! 1.32.)
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -12,7 +13,7 @@ use serde_json::{Map, Value, json};
 
 use super::Shared;
 
-/// How long an evicted Pod that does not go counts as one that will.
+/// Seconds for which an evicted Pod counts as disrupted while it hasn't been deleted.
 const PATIENCE: i64 = 2 * 60;
 
 /// Starts the controller.
@@ -122,7 +123,7 @@ fn wanted_replicas(shared: &Shared, pods: &[Arc<Value>]) -> i64 {
         let Some(mut controller) = stored(&owner) else {
             continue;
         };
-        // A Deployment says it for its ReplicaSets.
+        // For a Deployment's ReplicaSets, use the Deployment's count.
         if let Some(above) = object::controller_of(&controller).cloned()
             && let Some(found) = stored(&above)
         {
@@ -135,7 +136,7 @@ fn wanted_replicas(shared: &Shared, pods: &[Arc<Value>]) -> i64 {
     sum
 }
 
-/// A number, or a part of `whole` rounded up.
+/// A number, or a percentage of `whole` rounded up.
 fn scaled(value: &Value, whole: i64) -> Option<i64> {
     match value {
         Value::Number(number) => number.as_i64(),
@@ -156,7 +157,7 @@ fn needs(budget: &Value, pods: i64, wanted: i64) -> (i64, i64) {
     if let Some(most) = scaled(most, wanted) {
         return (wanted, (wanted - most).max(0));
     }
-    // A plain number says itself what is expected.
+    // An absolute number doesn't depend on the controllers' scale.
     if least.is_number() {
         return (pods, scaled(least, pods).unwrap_or(0));
     }

@@ -1,5 +1,5 @@
-//! Endpoints and EndpointSlices: which Pods stand behind a Service.
-//! (`pkg/controller/endpoint`, `endpointslice`, 1.32.)
+//! Maintains the Endpoints and EndpointSlices of Services. (`pkg/controller/endpoint`,
+//! `endpointslice`, 1.32.)
 
 use std::sync::Arc;
 
@@ -37,7 +37,7 @@ pub fn start(shared: &Arc<Shared>) {
             wake.add(object::key(object));
         }
     });
-    // Endpoints that somebody makes by hand stay as they are, with or without a Service.
+    // Manually created Endpoints are left alone, with or without a Service.
     let wake = Arc::clone(&queue);
     controller.endpoints.on_change(move |old, new| {
         if let (Some(deleted), None) = (old, new) {

@@ -1,4 +1,4 @@
-//! Garbage collection: objects go when their owners are gone; foreground deletion and
+//! Garbage collection: deletes objects whose owners are gone, and handles foreground deletion and
 //! orphaning. (`pkg/controller/garbagecollector`, 1.32.)
 
 use std::sync::Arc;
@@ -30,7 +30,7 @@ pub fn start(shared: &Arc<Shared>) {
                         wake.add(format!("{} {}", store.resource.plural, object::key(&item)));
                     }
                 }
-                // An owner that waits for its dependents may go on.
+                // This may unblock an owner that is waiting for its dependents.
                 for owner in list(object, "metadata.ownerReferences") {
                     if let Some(resource) = resources::Registry::builtin()
                         .by_kind(text(owner, "apiVersion"), text(owner, "kind"))
@@ -103,7 +103,7 @@ async fn owner_lives(shared: &Shared, object: &Value, owner: &Value) -> Result<b
     let Some(resource) =
         resources::Registry::builtin().by_kind(text(owner, "apiVersion"), text(owner, "kind"))
     else {
-        // A kind that is not known here can't be judged.
+        // Assume that an owner of an unknown kind exists.
         return Ok(true);
     };
     let namespace = if resource.namespaced {
@@ -132,7 +132,7 @@ async fn owner_lives(shared: &Shared, object: &Value, owner: &Value) -> Result<b
     }
 }
 
-/// Deletes an object none of whose owners lives.
+/// Deletes an object if none of its owners exists.
 async fn collect(shared: &Shared, store: &Store, object: &Value) -> Result<()> {
     let owners = list(object, "metadata.ownerReferences");
     if owners.is_empty() {
@@ -193,7 +193,7 @@ async fn drop_finalizer(shared: &Shared, store: &Store, object: &Value, name: &s
     }
 }
 
-/// Sets the dependents free, then lets the owner go.
+/// Orphans the dependents, then removes the owner's finalizer.
 async fn orphan(shared: &Shared, store: &Store, owner: &Value) -> Result<()> {
     let uid = object::uid(owner);
     for other in &shared.stores {
@@ -222,7 +222,7 @@ async fn orphan(shared: &Shared, store: &Store, owner: &Value) -> Result<()> {
     drop_finalizer(shared, store, owner, "orphan").await
 }
 
-/// Deletes the dependents; the owner goes after those that block it.
+/// Deletes the dependents, and releases the owner once the blocking ones are gone.
 async fn foreground(
     shared: &Shared,
     queue: &Arc<Queue>,
@@ -258,7 +258,7 @@ async fn foreground(
         }
     }
     if blocked {
-        // The dependents' end wakes this up; the clock is for a missed call.
+        // A dependent's deletion requeues the owner; this timer is a fallback.
         queue.add_after(item, Duration::from_secs(2));
         return Ok(());
     }

@@ -1,4 +1,4 @@
-//! Namespaces that are ending: everything in them goes, then they go.
+//! Deletes the contents of terminating namespaces, then finalizes them.
 //! (`pkg/controller/namespace`, 1.32.)
 
 use std::sync::Arc;
@@ -27,7 +27,7 @@ pub fn start(shared: &Arc<Shared>) {
         let (shared, again) = (Arc::clone(&shared), Arc::clone(&again));
         async move {
             if sync(&shared, &name).await? {
-                // What is left ends by itself; look again.
+                // The remaining objects are terminating; check again later.
                 again.add_after(name, Duration::from_millis(250));
             }
             Ok(())
@@ -96,7 +96,7 @@ fn resource_name(resource: &kube_api::resources::Resource) -> String {
     format!("{}.{}", resource.plural, resource.group)
 }
 
-/// Tells in the status what the end waits for.
+/// Records in the status what is blocking the deletion.
 async fn conditions(
     shared: &Shared,
     mut namespace: Value,

@@ -1,4 +1,5 @@
-//! ReplicaSets: as many Pods as wanted. (`pkg/controller/replicaset`, 1.32.)
+//! The ReplicaSet controller: maintains the desired number of Pods. (`pkg/controller/replicaset`,
+//! 1.32.)
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -15,10 +16,10 @@ use serde_json::{Value, json};
 use super::claim::claim;
 use super::{Shared, active, available, owner, template, typed};
 
-/// How many Pods are made or deleted in one go.
+/// Maximum number of Pods to create or delete per sync.
 const BURST: usize = 500;
 
-/// What was done and has not come back through the watch yet.
+/// Expectations: writes that the watch hasn't confirmed yet.
 #[derive(Default)]
 struct Expected {
     pods: HashSet<String>,
@@ -281,7 +282,7 @@ fn set_status(object: &mut Value, status: Value) {
     set(object, "status", status);
 }
 
-/// Pods that are missed least come first: unscheduled, pending, unready, younger.
+/// The deletion order: unscheduled, pending, unready, younger.
 fn rank(pod: &Value) -> (bool, u8, bool, i64) {
     let phase = match text(pod, "status.phase") {
         "Pending" => 0,

@@ -1,4 +1,4 @@
-//! Approved requests for certificates get theirs, signed by the cluster's authority.
+//! Signs approved CertificateSigningRequests with the cluster CA.
 //! (`pkg/controller/certificates/signer`, 1.32.)
 
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use super::Shared;
 
-/// Where the authority is, and how long what it signs is good.
+/// The CA's files and the maximum certificate lifetime.
 pub struct Authority {
     /// `--cluster-signing-cert-file`.
     pub cert: String,
@@ -25,7 +25,7 @@ pub struct Authority {
 
 /// Clocks of other machines may be behind.
 const BACKDATE: i64 = 5 * 60;
-/// Certificates that end sooner begin at once.
+/// Certificates with a shorter lifetime (in seconds) are not backdated.
 const SHORT: i64 = 8 * 3600;
 
 /// Starts the controller.
@@ -46,7 +46,7 @@ pub fn start(shared: &Arc<Shared>, authority: Authority) {
     });
 }
 
-/// Whether a request is approved, and neither issued nor given up.
+/// Whether a request is approved, and neither issued nor failed.
 fn waits(request: &Value) -> bool {
     object::condition_true(request, "Approved")
         && !object::condition_true(request, "Denied")
@@ -67,11 +67,10 @@ async fn sync(shared: &Shared, authority: &Authority, name: &str) -> Result<()> 
     Ok(())
 }
 
-/// The request with its certificate, or with the reason why it gets none; nothing where
-/// another signs.
+/// Returns the request with its certificate or a failure condition; `None` for an external signer.
 ///
 /// # Errors
-/// The authority's files can't be used; they may be mended.
+/// The CA files are unusable. A later retry may succeed.
 fn answer(authority: &Authority, current: &Value) -> Result<Option<Value>> {
     let base64 = base64::engine::general_purpose::STANDARD;
     let mut answered = current.clone();
@@ -135,7 +134,7 @@ fn sign(
     .map_err(|e| e.to_string())
 }
 
-/// The wished duration, between ten minutes and what the authority gives at most.
+/// The requested duration, clamped between ten minutes and the CA's maximum.
 fn validity(most: i64, wished: Option<i64>, now: i64) -> Validity {
     let seconds = wished.map_or(most, |wished| wished.max(600).min(most));
     Validity {

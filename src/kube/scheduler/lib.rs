@@ -57,12 +57,12 @@ struct Scheduler {
     pods: Arc<Store>,
     nodes: Arc<Store>,
     claims: Arc<Store>,
-    /// Pods that were bound and have not come back through the watch: key to node.
+    /// Assumed Pods, which are bound but not yet confirmed by the watch, and their nodes.
     assumed: Mutex<HashMap<String, String>>,
     queue: Arc<Queue>,
 }
 
-/// The applet `kube-scheduler`.
+/// Runs `kube-scheduler`.
 pub fn run(args: Vec<OsString>) -> ExitCode {
     component::run("kube-scheduler", args, FLAGS, |flags| {
         Box::pin(schedule(flags))

@@ -55,7 +55,7 @@ pub async fn patch(context: &Context, resource: &Resource, bytes: &[u8]) -> Answ
     let mut make = |old: &Value| {
         let shown = resource.to_served(old);
         let patched = apply_form(resource, &kind, &shown, &patch)?;
-        // Strategic merge patches can't change what an object is; of others it is refused.
+        // A strategic merge patch can't change the kind; for other types, that is an error.
         let strategic = kind == "application/strategic-merge-patch+json";
         let told = if strategic {
             go::fmt::verb_v(&patch)
@@ -101,7 +101,7 @@ pub fn apply_form(
     }
 }
 
-/// Why a patched object is none of the resource's kind any more; none if it is.
+/// The error if a patch changed the object's kind or version.
 fn another_kind(resource: &Resource, patched: &Value) -> Option<String> {
     let own = resource.api_version();
     let kind = match object::text(patched, "kind") {
@@ -134,7 +134,7 @@ fn another_kind(resource: &Resource, patched: &Value) -> Option<String> {
     )
 }
 
-/// The refusal of a patch after which there is no valid object.
+/// The error for a patch that produces an invalid object.
 fn no_object(told: &str, why: &str) -> Failure {
     let error = kube_api::validate::FieldError::invalid("patch", &json!(told), why);
     let mut failure = Failure::invalid_kind("", "", "", &[error]);
@@ -142,8 +142,8 @@ fn no_object(told: &str, why: &str) -> Failure {
     failure
 }
 
-/// Decodes the patched object and checks that it is still the same one. `told` is what a
-/// refusal says of the patch.
+/// Decodes the patched object and checks that it is still the same one. `told` describes the patch
+/// in errors.
 fn redecode(
     context: &Context,
     resource: &Resource,
@@ -188,7 +188,7 @@ async fn apply(context: &Context, resource: &Resource, mut patch: Value) -> Answ
     let mut patch = resource.to_stored(patch);
     let (namespace, name) = (&context.info.namespace, &context.info.name);
     if context.app.read(resource, namespace, name).await?.is_none() {
-        // Who may patch need not be allowed to create.
+        // Permission to patch doesn't imply permission to create.
         let mut info = context.info.clone();
         info.verb = "create".to_string();
         crate::server::authorize(&context.app, &context.user, &info)?;

@@ -1,5 +1,4 @@
-//! Members as processes: ours (this very test binary, started again) and the
-//! reference's.
+//! Runs members as processes: ours (by re-executing the test binary) and Google's.
 
 use std::{
     fs::File,
@@ -26,7 +25,7 @@ fn member() {
     }
 }
 
-/// Whose etcd.
+/// Which etcd implementation to run.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Whose {
     Ours,
