@@ -17,6 +17,7 @@ mod etcd_metrics;
 mod etcd_mixed;
 mod etcd_start;
 mod etcdctl_side_by_side;
+mod kube_flags;
 mod kubectl_side_by_side;
 mod kubelet_node;
 mod lab_authoring;
