@@ -1,19 +1,16 @@
 //! The command lines of the control plane and the kubelet. The expected messages are from the
 //! sources of Kubernetes 1.32 (`component-base/cli`, `cmd/kubelet/app`).
 
-use std::process::{Command, Output};
+use assert_cmd::{Command, assert::Assert};
 
-fn run(line: &str) -> Output {
+fn run(line: &str) -> Assert {
     Command::new(env!("CARGO_BIN_EXE_kubedrill"))
         .args(line.split(' '))
-        .output()
-        .unwrap()
+        .assert()
 }
 
 fn error_of(line: &str) -> String {
-    let output = run(line);
-    assert_eq!(output.status.code(), Some(1), "{line}");
-    String::from_utf8_lossy(&output.stderr).into_owned()
+    String::from_utf8_lossy(&run(line).code(1).get_output().stderr).into_owned()
 }
 
 #[test]
@@ -24,9 +21,9 @@ fn flags_are_accepted_in_every_form_of_pflag() {
         "kube-scheduler -v2 --secure-port 0x10 --profiling",
         "kubelet -v2 --anonymous-auth=0 --fail-swap-on",
     ] {
-        let output = run(&format!("{line} --version"));
+        let assert = run(&format!("{line} --version")).success();
         assert!(
-            output.status.success() && output.stdout.starts_with(b"Kubernetes v"),
+            assert.get_output().stdout.starts_with(b"Kubernetes v"),
             "{line}"
         );
         // `--version` doesn't skip the parsing.

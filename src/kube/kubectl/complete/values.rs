@@ -32,7 +32,9 @@ pub async fn of(cx: &Cx, flag: &str, typed: &str) -> Answer {
         "namespace" => Answer::words(objects(cx, "namespaces", typed).await, Directive::NoFiles),
         "context" => entries(cx, Section::Contexts, typed),
         "cluster" => entries(cx, Section::Clusters, typed),
-        "user" if !cx.flags.is_own("user") => entries(cx, Section::Users, typed),
+        "user" if cx.command.is_empty() || !cx.flags.is_own("user") => {
+            entries(cx, Section::Users, typed)
+        }
         "output" if cx.command == "get" => {
             let formats = FORMATS.iter().filter(|format| format.starts_with(typed));
             Answer::words(formats.map(|&format| format.into()), Directive::NoFiles)

@@ -34,13 +34,16 @@ pub struct Line {
 impl Line {
     pub fn parse(words: &[String]) -> Self {
         let mut flags = FlagSet::new(FLAGS, &[]).allow_underscores();
-        // The command is found first, so that it is known even if a flag is wrong.
-        let (mut plain, mut rest) = (Vec::new(), words.to_vec());
-        while let Some(at) = go::cobra::first_argument(&flags, &rest) {
-            plain.push(rest.remove(at));
+        let mut trouble = flags.parse(words).err();
+        let mut plain = flags.text_args();
+        if trouble.is_some() {
+            // Parsing stopped at the error, but the command's name may come after it.
+            plain.clear();
+            let mut rest = words.to_vec();
+            while let Some(at) = go::cobra::first_argument(&flags, &rest) {
+                plain.push(rest.remove(at));
+            }
         }
-        let mut trouble = flags.parse(&rest).err();
-        plain.extend(flags.text_args());
         if flags.text("cert-dir").trim_end_matches('/') != PKI {
             trouble = Some(format!("--cert-dir: kubedrill only supports {PKI}"));
         }
