@@ -316,7 +316,8 @@ fn a_mirror_follows() {
     compare("make-mirror", |side| {
         let mut seen = Transcript::default();
         for row in rows {
-            let mirror = Member::start(&[]);
+            // Otherwise a thousand puts in a row would each wait for the disk.
+            let mirror = Member::start(&["--unsafe-no-fsync"]);
             let destination = endpoint(&mirror);
             let words: Vec<&str> = ["make-mirror", &destination]
                 .into_iter()
@@ -333,7 +334,11 @@ fn a_mirror_follows() {
             ] {
                 assert!(ask(Side::peer(), &source, change).status.success());
             }
-            wait_for("the changes", || contents(&mirror).contains("last"));
+            wait_for("the changes", || {
+                // Reading all keys too often takes the CPU from the copy.
+                std::thread::sleep(Duration::from_millis(500));
+                contents(&mirror).contains("last")
+            });
             drop(running);
             let copy = contents(&mirror);
             assert!(!copy.contains("/a/0\n"), "{copy}");
