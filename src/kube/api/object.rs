@@ -154,14 +154,6 @@ pub fn set_condition(object: &mut Value, condition: Value) {
     set(object, "status.conditions", Value::Array(conditions));
 }
 
-/// Like `object`, with `apiVersion` and `kind`, which the items of a list lack.
-pub fn typed(resource: &crate::resources::Resource, object: &Value) -> Value {
-    let mut object = object.clone();
-    set(&mut object, "apiVersion", resource.api_version().into());
-    set(&mut object, "kind", resource.kind.to_string().into());
-    object
-}
-
 /// Whether the condition of that type is `True`.
 pub fn condition_true(object: &Value, kind: &str) -> bool {
     condition(object, kind).is_some_and(|condition| text(condition, "status") == "True")

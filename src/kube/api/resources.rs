@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use crate::object::set;
 use crate::schema::{self, DecodeError, Schema, Struct};
 use crate::table::Printer;
 use crate::validate::{self, FieldError, NameFormat, Rules, dns_subdomain};
@@ -237,6 +238,14 @@ impl Resource {
         validate::object(self.name_format, self.rules, object, old)
     }
 
+    /// A copy of `object` with `apiVersion` and `kind`, which the items of a list lack.
+    pub fn typed(&self, object: &Value) -> Value {
+        let mut object = object.clone();
+        set(&mut object, "apiVersion", self.api_version().into());
+        set(&mut object, "kind", self.kind.as_str().into());
+        object
+    }
+
     /// Converts an object from etcd to this resource's version.
     pub fn to_served(&self, object: &Value) -> Value {
         if let Some(conversion) = &self.conversion {
@@ -245,7 +254,7 @@ impl Resource {
         let mut object = object.clone();
         if !self.is_builtin() {
             // It may have been written through another version of the kind.
-            crate::object::set(&mut object, "apiVersion", self.api_version().into());
+            set(&mut object, "apiVersion", self.api_version().into());
         }
         object
     }

@@ -17,7 +17,7 @@ type Handler = Box<dyn Fn(Option<&Value>, Option<&Value>) + Send + Sync>;
 /// The objects of one kind by `namespace/name`.
 pub struct Store {
     /// The kind.
-    pub resource: &'static Resource,
+    pub resource: Arc<Resource>,
     query: String,
     items: RwLock<BTreeMap<String, Arc<Value>>>,
     handlers: RwLock<Vec<Handler>>,
@@ -31,9 +31,9 @@ const TOMBSTONES: usize = 512;
 
 impl Store {
     /// An empty store; `query` narrows list and watch (`fieldSelector=…`).
-    pub fn new(resource: &'static Resource, query: &str) -> Arc<Store> {
+    pub fn new(resource: &Arc<Resource>, query: &str) -> Arc<Store> {
         Arc::new(Store {
-            resource,
+            resource: Arc::clone(resource),
             query: query.to_string(),
             items: RwLock::new(BTreeMap::new()),
             handlers: RwLock::new(Vec::new()),

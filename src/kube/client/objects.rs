@@ -2,7 +2,7 @@
 //! cluster-scoped kind. An empty subresource (`sub`) means the object itself.
 
 use kube_api::object;
-use kube_api::resources::Resource;
+use kube_api::resources::{Registry, Resource, discovery};
 use serde_json::{Value, json};
 
 use crate::{Client, Result};
@@ -17,6 +17,20 @@ fn path(resource: &Resource, namespace: &str, name: &str, sub: &str) -> String {
 }
 
 impl Client {
+    /// Asks the server which kinds it serves. Fails unless every group answers.
+    pub async fn discover(&self) -> Result<Registry> {
+        let mut registry = Registry::default();
+        discovery::read_resource_list(&mut registry, "v1", &self.get_path("/api/v1").await?);
+        for group in object::list(&self.get_path("/apis").await?, "groups") {
+            for version in object::list(group, "versions") {
+                let version = object::text(version, "groupVersion");
+                let list = self.get_path(&format!("/apis/{version}")).await?;
+                discovery::read_resource_list(&mut registry, version, &list);
+            }
+        }
+        Ok(registry)
+    }
+
     /// Reads an object.
     pub async fn get(&self, resource: &Resource, namespace: &str, name: &str) -> Result<Value> {
         self.get_path(&resource.path(namespace, name)).await
@@ -35,7 +49,7 @@ impl Client {
         namespace: &str,
         object: Value,
     ) -> Result<Value> {
-        let object = object::typed(resource, &object);
+        let object = resource.typed(&object);
         self.post_path(&resource.path(namespace, ""), &object).await
     }
 

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use kube_api::object::{self, at, set};
+use kube_api::resources;
 use kube_client::{Queue, Result, work};
 use serde_json::json;
 
@@ -14,14 +15,19 @@ const ROOT_CA: &str = "kube-root-ca.crt";
 pub fn start(shared: &Arc<Shared>, root_ca: Option<String>) {
     let queue = Queue::new();
     let wake = Arc::clone(&queue);
-    shared.store("namespaces").on_change(move |_, new| {
-        if let Some(namespace) = new.filter(|n| !object::deleting(n)) {
-            wake.add(object::name(namespace));
-        }
-    });
-    for (plural, name) in [("serviceaccounts", "default"), ("configmaps", ROOT_CA)] {
+    shared
+        .store(&resources::NAMESPACES)
+        .on_change(move |_, new| {
+            if let Some(namespace) = new.filter(|n| !object::deleting(n)) {
+                wake.add(object::name(namespace));
+            }
+        });
+    for (kind, name) in [
+        (&resources::SERVICE_ACCOUNTS, "default"),
+        (&resources::CONFIG_MAPS, ROOT_CA),
+    ] {
         let wake = Arc::clone(&queue);
-        shared.store(plural).on_change(move |old, new| {
+        shared.store(kind).on_change(move |old, new| {
             if let Some(object) = new.or(old).filter(|o| object::name(o) == name) {
                 wake.add(object::namespace(object));
             }
@@ -36,11 +42,14 @@ pub fn start(shared: &Arc<Shared>, root_ca: Option<String>) {
 }
 
 async fn sync(shared: &Shared, namespace: &str, root_ca: Option<&str>) -> Result<()> {
-    let (accounts, maps) = (shared.store("serviceaccounts"), shared.store("configmaps"));
+    let (accounts, maps) = (
+        shared.store(&resources::SERVICE_ACCOUNTS),
+        shared.store(&resources::CONFIG_MAPS),
+    );
     accounts.synced().await;
     maps.synced().await;
     let alive = shared
-        .store("namespaces")
+        .store(&resources::NAMESPACES)
         .get(namespace)
         .is_some_and(|n| !object::deleting(&n));
     if !alive {
@@ -50,7 +59,7 @@ async fn sync(shared: &Shared, namespace: &str, root_ca: Option<&str>) -> Result
         let account = json!({"metadata": {"name": "default", "namespace": namespace}});
         match shared
             .client
-            .create(accounts.resource, namespace, account)
+            .create(&accounts.resource, namespace, account)
             .await
         {
             Ok(_) => {}
@@ -69,7 +78,7 @@ async fn sync(shared: &Shared, namespace: &str, root_ca: Option<&str>) -> Result
             set(&mut new, "data", data);
             shared
                 .client
-                .update(maps.resource, &new, "")
+                .update(&maps.resource, &new, "")
                 .await
                 .map(drop)
         }
@@ -77,7 +86,7 @@ async fn sync(shared: &Shared, namespace: &str, root_ca: Option<&str>) -> Result
             let about = "Contains a CA bundle that can be used to verify the kube-apiserver when using internal endpoints such as the internal service IP or kubernetes.default.svc. No other usage is guaranteed across distributions of Kubernetes clusters.";
             let map = json!({"metadata": {"name": ROOT_CA, "namespace": namespace,
                 "annotations": {"kubernetes.io/description": about}}, "data": data});
-            match shared.client.create(maps.resource, namespace, map).await {
+            match shared.client.create(&maps.resource, namespace, map).await {
                 Err(error) if !error.is_conflict() && !error.is_terminating() => Err(error),
                 _ => Ok(()),
             }

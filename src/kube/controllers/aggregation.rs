@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use kube_api::object::{self, at, list, set};
+use kube_api::resources;
 use kube_api::selector::LabelSelector;
 use kube_client::{Queue, Result, work};
 use serde_json::{Value, json};
@@ -14,7 +15,7 @@ use super::Shared;
 pub fn start(shared: &Arc<Shared>) {
     let queue = Queue::new();
     let wake = Arc::clone(&queue);
-    let store = shared.store("clusterroles");
+    let store = shared.store(&resources::CLUSTER_ROLES);
     let all = Arc::downgrade(&store);
     store.on_change(move |_, _| {
         // Any role may select this one, and there are few, so check them all.
@@ -32,7 +33,7 @@ pub fn start(shared: &Arc<Shared>) {
 }
 
 async fn sync(shared: &Shared, name: &str) -> Result<()> {
-    let store = shared.store("clusterroles");
+    let store = shared.store(&resources::CLUSTER_ROLES);
     store.synced().await;
     let Some(role) = store.get(name) else {
         return Ok(());
@@ -43,7 +44,7 @@ async fn sync(shared: &Shared, name: &str) -> Result<()> {
     }
     let mut new = (*role).clone();
     set(&mut new, "rules", json!(rules));
-    store.observe(&shared.client.update(store.resource, &new, "").await?);
+    store.observe(&shared.client.update(&store.resource, &new, "").await?);
     Ok(())
 }
 

@@ -4,6 +4,7 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use kube_api::object::{self, text};
+use kube_api::resources;
 use kube_client::{Queue, Result, work};
 use serde_json::json;
 
@@ -50,7 +51,7 @@ impl Range {
 /// Starts the controller.
 pub fn start(shared: &Arc<Shared>, range: Range) {
     let queue = Queue::new();
-    let nodes = shared.store("nodes");
+    let nodes = shared.store(&resources::NODES);
     let wake = Arc::clone(&queue);
     nodes.on_change(move |_, new| {
         if let Some(node) = new.filter(|n| text(n, "spec.podCIDR").is_empty()) {
@@ -66,7 +67,7 @@ pub fn start(shared: &Arc<Shared>, range: Range) {
 }
 
 async fn assign(shared: &Shared, range: Range, name: &str) -> Result<()> {
-    let nodes = shared.store("nodes");
+    let nodes = shared.store(&resources::NODES);
     nodes.synced().await;
     let Some(node) = nodes
         .get(name)
@@ -81,7 +82,7 @@ async fn assign(shared: &Shared, range: Range, name: &str) -> Result<()> {
         .find(|part| !taken.contains(&part.as_str()));
     let Some(part) = free else {
         let events = shared.events.of("cidrAllocator");
-        let node = super::typed(nodes.resource, &node);
+        let node = nodes.resource.typed(&node);
         events.normal(
             &node,
             "CIDRNotAvailable",
@@ -92,7 +93,7 @@ async fn assign(shared: &Shared, range: Range, name: &str) -> Result<()> {
     let patch = json!({"spec": {"podCIDR": part, "podCIDRs": [part]}});
     let written = shared
         .client
-        .patch(nodes.resource, "", name, "", &patch)
+        .patch(&nodes.resource, "", name, "", &patch)
         .await?;
     nodes.observe(&written);
     Ok(())

@@ -41,7 +41,7 @@ pub(super) async fn claim(
             && !object::deleting(&child)
         {
             let mut owners = list(&child, "metadata.ownerReferences").to_vec();
-            owners.push(owner(set, sets.resource));
+            owners.push(owner(set, &sets.resource));
             set_owners(shared, all, &child, json!(owners)).await?;
             mine.push(child);
         }
@@ -54,7 +54,7 @@ async fn set_owners(shared: &Shared, all: &Store, child: &Value, owners: Value) 
     let (namespace, name) = (object::namespace(child), object::name(child));
     let done = shared
         .client
-        .patch(all.resource, namespace, name, "", &patch);
+        .patch(&all.resource, namespace, name, "", &patch);
     match done.await {
         Err(error) if !error.is_not_found() => Err(error),
         _ => Ok(()),

@@ -6,13 +6,14 @@ use std::time::Duration;
 use component::now;
 use kube_api::object::{self, at, int, list, set, text};
 use kube_api::placement;
+use kube_api::resources;
 use kube_api::selector::LabelSelector;
 use kube_client::{Queue, Result, Store, work};
 use serde_json::{Value, json};
 
 use super::claim::claim;
 use super::rollout::resolve;
-use super::{Shared, active, available, owner, template, typed};
+use super::{Shared, active, available, owner, template};
 
 const HASH: &str = "controller-revision-hash";
 
@@ -29,9 +30,9 @@ pub fn start(shared: &Arc<Shared>) {
     let queue = Queue::new();
     let controller = Arc::new(Controller {
         shared: Arc::clone(shared),
-        sets: shared.store("daemonsets"),
-        pods: shared.store("pods"),
-        nodes: shared.store("nodes"),
+        sets: shared.store(&resources::DAEMON_SETS),
+        pods: shared.store(&resources::PODS),
+        nodes: shared.store(&resources::NODES),
         queue: Arc::clone(&queue),
     });
     let wake = Arc::clone(&queue);
@@ -94,7 +95,7 @@ fn tolerations(spec: &mut Value) {
 
 impl Controller {
     fn pod_for(&self, daemon: &Value, node: &str, hash: &str) -> Value {
-        let owner = owner(daemon, self.sets.resource);
+        let owner = owner(daemon, &self.sets.resource);
         let mut pod = template::pod(
             at(daemon, "spec.template"),
             object::namespace(daemon),
@@ -121,7 +122,7 @@ impl Controller {
         let Some(daemon) = self.sets.get(key) else {
             return Ok(());
         };
-        let daemon = typed(self.sets.resource, &daemon);
+        let daemon = self.sets.resource.typed(&daemon);
         let hash = template::hash(at(&daemon, "spec.template"), 0);
         let mine = claim(&self.shared, &self.sets, &self.pods, &daemon, |_| true).await?;
         if !object::deleting(&daemon) {
@@ -167,7 +168,7 @@ impl Controller {
                 let created = self
                     .shared
                     .client
-                    .create(self.pods.resource, object::namespace(daemon), pod)
+                    .create(&self.pods.resource, object::namespace(daemon), pod)
                     .await;
                 match created {
                     Ok(pod) => {
@@ -232,7 +233,7 @@ impl Controller {
         let done = self
             .shared
             .client
-            .delete(self.pods.resource, object::namespace(pod), name, uid, "")
+            .delete(&self.pods.resource, object::namespace(pod), name, uid, "")
             .await;
         match done {
             Ok(()) => {
@@ -301,7 +302,7 @@ impl Controller {
         let written = self
             .shared
             .client
-            .update(self.sets.resource, &new, "status")
+            .update(&self.sets.resource, &new, "status")
             .await?;
         self.sets.observe(&written);
         Ok(())

@@ -6,12 +6,13 @@ use std::time::Duration;
 
 use component::now;
 use kube_api::object::{self, annotation, at, flag, int, set, set_annotation, text};
+use kube_api::resources;
 use kube_client::{Queue, Recorder, Result, Store, work};
 use serde_json::{Value, json};
 
 use super::claim::claim;
 use super::rollout::{self, Old};
-use super::{Shared, owned_by, owner, template, typed};
+use super::{Shared, owned_by, owner, template};
 
 mod status;
 
@@ -36,9 +37,9 @@ pub fn start(shared: &Arc<Shared>) {
     let controller = Arc::new(Controller {
         shared: Arc::clone(shared),
         events: shared.events.of("deployment-controller"),
-        deployments: shared.store("deployments"),
-        sets: shared.store("replicasets"),
-        pods: shared.store("pods"),
+        deployments: shared.store(&resources::DEPLOYMENTS),
+        sets: shared.store(&resources::REPLICA_SETS),
+        pods: shared.store(&resources::PODS),
         queue: Arc::clone(&queue),
     });
     let wake = Arc::clone(&queue);
@@ -100,7 +101,7 @@ impl Controller {
         let Some(deployment) = self.deployments.get(key) else {
             return Ok(());
         };
-        let deployment = typed(self.deployments.resource, &deployment);
+        let deployment = self.deployments.resource.typed(&deployment);
         let mine = claim(
             &self.shared,
             &self.deployments,
@@ -111,7 +112,7 @@ impl Controller {
         .await?;
         let mut sets: Vec<Value> = mine
             .iter()
-            .map(|set| typed(self.sets.resource, set))
+            .map(|set| self.sets.resource.typed(set))
             .collect();
         sets.sort_by(|a, b| {
             let key = |o: &Value| {
@@ -175,7 +176,7 @@ impl Controller {
                 "NewReplicaSetCreated",
                 format!("Created new replica set \"{}\"", object::name(&created)),
             ));
-            sets.push(typed(self.sets.resource, &created));
+            sets.push(self.sets.resource.typed(&created));
             new = Some(sets.len() - 1);
         }
         let Some(index) = new else { return Ok(()) };
@@ -233,7 +234,7 @@ impl Controller {
             let name = format!("{}-{hash}", object::name(deployment));
             let namespace = object::namespace(deployment);
             let mut new = json!({"metadata": {"name": name, "namespace": namespace, "labels": labels,
-                    "ownerReferences": [owner(deployment, self.deployments.resource)]},
+                    "ownerReferences": [owner(deployment, &self.deployments.resource)]},
                 "spec": {"replicas": size, "selector": selector, "template": pods}});
             if let Some(seconds) = int(deployment, "spec.minReadySeconds") {
                 set(&mut new, "spec.minReadySeconds", json!(seconds));
@@ -244,7 +245,7 @@ impl Controller {
             match self
                 .shared
                 .client
-                .create(self.sets.resource, namespace, new)
+                .create(&self.sets.resource, namespace, new)
                 .await
             {
                 Ok(created) => {
@@ -262,7 +263,7 @@ impl Controller {
                     let there = self
                         .shared
                         .client
-                        .get(self.sets.resource, namespace, &name)
+                        .get(&self.sets.resource, namespace, &name)
                         .await?;
                     let same = template::without_hash(at(&there, "spec.template"))
                         == template::without_hash(at(deployment, "spec.template"));
@@ -275,7 +276,7 @@ impl Controller {
                     set(&mut bumped, "status.collisionCount", json!(salt));
                     self.shared
                         .client
-                        .update(self.deployments.resource, &bumped, "status")
+                        .update(&self.deployments.resource, &bumped, "status")
                         .await?;
                 }
                 Err(error) => {
@@ -307,7 +308,7 @@ impl Controller {
             *new = self
                 .shared
                 .client
-                .update(self.sets.resource, &wanted, "")
+                .update(&self.sets.resource, &wanted, "")
                 .await?;
             self.sets.observe(new);
         }
@@ -324,7 +325,7 @@ impl Controller {
             .shared
             .client
             .patch(
-                self.deployments.resource,
+                &self.deployments.resource,
                 object::namespace(deployment),
                 object::name(deployment),
                 "",
@@ -403,7 +404,7 @@ impl Controller {
         *target = self
             .shared
             .client
-            .update(self.sets.resource, &wanted, "")
+            .update(&self.sets.resource, &wanted, "")
             .await?;
         self.sets.observe(target);
         if before != size {
@@ -482,7 +483,7 @@ impl Controller {
                 .shared
                 .client
                 .delete(
-                    self.sets.resource,
+                    &self.sets.resource,
                     object::namespace(set),
                     object::name(set),
                     object::uid(set),
@@ -526,7 +527,7 @@ impl Controller {
         let latest = self.deployments.get(&object::key(deployment));
         let current = latest.map_or_else(
             || deployment.clone(),
-            |d| typed(self.deployments.resource, &d),
+            |d| self.deployments.resource.typed(&d),
         );
         let status = status_of(&current, deployment, sets, new, progress);
         if *at(&current, "status") == status {
@@ -537,7 +538,7 @@ impl Controller {
         let written = self
             .shared
             .client
-            .update(self.deployments.resource, &wanted, "status")
+            .update(&self.deployments.resource, &wanted, "status")
             .await?;
         self.deployments.observe(&written);
         Ok(())

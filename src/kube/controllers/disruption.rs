@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use component::now;
 use kube_api::object::{self, at, int, map, set, text};
+use kube_api::resources;
 use kube_api::selector::LabelSelector;
 use kube_client::{Queue, Result, work};
 use serde_json::{Map, Value, json};
@@ -21,22 +22,25 @@ pub fn start(shared: &Arc<Shared>) {
     let queue = Queue::new();
     let wake = Arc::clone(&queue);
     shared
-        .store("poddisruptionbudgets")
+        .store(&resources::POD_DISRUPTION_BUDGETS)
         .on_change(move |_, new| {
             if let Some(budget) = new {
                 wake.add(object::key(budget));
             }
         });
     // What a budget counts: Pods, and how many their controllers want.
-    for plural in [
-        "pods",
-        "replicasets",
-        "deployments",
-        "statefulsets",
-        "replicationcontrollers",
+    for kind in [
+        &resources::PODS,
+        &resources::REPLICA_SETS,
+        &resources::DEPLOYMENTS,
+        &resources::STATEFUL_SETS,
+        &resources::REPLICATION_CONTROLLERS,
     ] {
-        let (wake, budgets) = (Arc::clone(&queue), shared.store("poddisruptionbudgets"));
-        shared.store(plural).on_change(move |old, new| {
+        let (wake, budgets) = (
+            Arc::clone(&queue),
+            shared.store(&resources::POD_DISRUPTION_BUDGETS),
+        );
+        shared.store(kind).on_change(move |old, new| {
             let namespace = new.or(old).map_or("", object::namespace);
             for budget in budgets.in_namespace(namespace) {
                 wake.add(object::key(&budget));
@@ -57,15 +61,18 @@ pub fn start(shared: &Arc<Shared>) {
 
 /// One pass; true if an evicted Pod is still awaited.
 async fn sync(shared: &Shared, key: &str) -> Result<bool> {
-    let (budgets, pods) = (shared.store("poddisruptionbudgets"), shared.store("pods"));
-    for plural in [
-        "pods",
-        "replicasets",
-        "deployments",
-        "statefulsets",
-        "replicationcontrollers",
+    let (budgets, pods) = (
+        shared.store(&resources::POD_DISRUPTION_BUDGETS),
+        shared.store(&resources::PODS),
+    );
+    for kind in [
+        &resources::PODS,
+        &resources::REPLICA_SETS,
+        &resources::DEPLOYMENTS,
+        &resources::STATEFUL_SETS,
+        &resources::REPLICATION_CONTROLLERS,
     ] {
-        shared.store(plural).synced().await;
+        shared.store(kind).synced().await;
     }
     let Some(budget) = budgets.get(key).filter(|b| !object::deleting(b)) else {
         return Ok(false);
@@ -81,14 +88,14 @@ async fn sync(shared: &Shared, key: &str) -> Result<bool> {
     let awaited = map(&status, "disruptedPods").is_some_and(|pods| !pods.is_empty());
     if at(&budget, "status") != &status {
         if chosen.is_empty() {
-            let budget = super::typed(budgets.resource, &budget);
+            let budget = budgets.resource.typed(&budget);
             shared
                 .events
                 .normal(&budget, "NoPods", "No matching pods found");
         }
         let mut new = (*budget).clone();
         set(&mut new, "status", status);
-        let written = shared.client.update(budgets.resource, &new, "status");
+        let written = shared.client.update(&budgets.resource, &new, "status");
         budgets.observe(&written.await?);
     }
     Ok(awaited)
@@ -108,15 +115,15 @@ fn wanted_replicas(shared: &Shared, pods: &[Arc<Value>]) -> i64 {
         };
         let namespace = object::namespace(pod);
         let stored = |owner: &Value| {
-            let plural = match text(owner, "kind") {
-                "ReplicaSet" => "replicasets",
-                "Deployment" => "deployments",
-                "StatefulSet" => "statefulsets",
-                "ReplicationController" => "replicationcontrollers",
+            let kind = match text(owner, "kind") {
+                "ReplicaSet" => &resources::REPLICA_SETS,
+                "Deployment" => &resources::DEPLOYMENTS,
+                "StatefulSet" => &resources::STATEFUL_SETS,
+                "ReplicationController" => &resources::REPLICATION_CONTROLLERS,
                 _ => return None,
             };
             let found = shared
-                .store(plural)
+                .store(kind)
                 .get(&format!("{namespace}/{}", text(owner, "name")));
             found.filter(|object| object::uid(object) == text(owner, "uid"))
         };

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use kube_api::object::{self, at, int, list, set, text};
+use kube_api::resources;
 use kube_api::selector::LabelSelector;
 use kube_client::{Queue, Result, Store, work};
 use serde_json::{Value, json};
@@ -26,10 +27,10 @@ pub fn start(shared: &Arc<Shared>) {
     let queue = Queue::new();
     let controller = Arc::new(Controller {
         shared: Arc::clone(shared),
-        services: shared.store("services"),
-        pods: shared.store("pods"),
-        endpoints: shared.store("endpoints"),
-        slices: shared.store("endpointslices"),
+        services: shared.store(&resources::SERVICES),
+        pods: shared.store(&resources::PODS),
+        endpoints: shared.store(&resources::ENDPOINTS),
+        slices: shared.store(&resources::ENDPOINT_SLICES),
     });
     let wake = Arc::clone(&queue);
     controller.services.on_change(move |old, new| {
@@ -153,7 +154,7 @@ impl Controller {
                 .shared
                 .client
                 .delete(
-                    self.endpoints.resource,
+                    &self.endpoints.resource,
                     namespace,
                     name,
                     object::uid(&endpoints),
@@ -234,12 +235,12 @@ impl Controller {
         let written = if current.is_some() {
             self.shared
                 .client
-                .update(self.endpoints.resource, &new, "")
+                .update(&self.endpoints.resource, &new, "")
                 .await
         } else {
             self.shared
                 .client
-                .create(self.endpoints.resource, namespace, new)
+                .create(&self.endpoints.resource, namespace, new)
                 .await
         };
         match written {
@@ -305,7 +306,7 @@ impl Controller {
         let mut new = match &current {
             Some(current) => (**current).clone(),
             None => json!({"metadata": {"generateName": format!("{name}-"), "namespace": namespace,
-                "ownerReferences": [owner(service, self.services.resource)]}, "addressType": "IPv4"}),
+                "ownerReferences": [owner(service, &self.services.resource)]}, "addressType": "IPv4"}),
         };
         set(&mut new, "metadata.labels", labels);
         set(&mut new, "endpoints", json!(endpoints));
@@ -313,12 +314,12 @@ impl Controller {
         let written = if current.is_some() {
             self.shared
                 .client
-                .update(self.slices.resource, &new, "")
+                .update(&self.slices.resource, &new, "")
                 .await
         } else {
             self.shared
                 .client
-                .create(self.slices.resource, namespace, new)
+                .create(&self.slices.resource, namespace, new)
                 .await
         };
         match written {

@@ -1,33 +1,69 @@
 //! Garbage collection: deletes objects whose owners are gone, and handles foreground deletion and
 //! orphaning. (`pkg/controller/garbagecollector`, 1.32.)
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use kube_api::object::{self, flag, list, text};
-use kube_api::resources;
+use kube_api::resources::{self, Resource};
 use kube_client::{Queue, Result, Store, work};
 use serde_json::{Value, json};
 
 use super::Shared;
 
+/// The kinds whose objects are collected.
+static COLLECTED: &[&LazyLock<Arc<Resource>>] = &[
+    &resources::PODS,
+    &resources::NODES,
+    &resources::NAMESPACES,
+    &resources::SERVICES,
+    &resources::ENDPOINTS,
+    &resources::SERVICE_ACCOUNTS,
+    &resources::CONFIG_MAPS,
+    &resources::SECRETS,
+    &resources::REPLICATION_CONTROLLERS,
+    &resources::PERSISTENT_VOLUMES,
+    &resources::PERSISTENT_VOLUME_CLAIMS,
+    &resources::DEPLOYMENTS,
+    &resources::REPLICA_SETS,
+    &resources::DAEMON_SETS,
+    &resources::STATEFUL_SETS,
+    &resources::CONTROLLER_REVISIONS,
+    &resources::JOBS,
+    &resources::CRON_JOBS,
+    &resources::ENDPOINT_SLICES,
+    &resources::LEASES,
+    &resources::POD_DISRUPTION_BUDGETS,
+    &resources::CERTIFICATE_SIGNING_REQUESTS,
+    &resources::STORAGE_CLASSES,
+    &resources::CLUSTER_ROLES,
+];
+
+fn stores(shared: &Shared) -> Vec<Arc<Store>> {
+    COLLECTED.iter().map(|kind| shared.store(kind)).collect()
+}
+
 /// Starts the controller.
 pub fn start(shared: &Arc<Shared>) {
     let queue = Queue::new();
-    for store in &shared.stores {
-        let (wake, plural) = (Arc::clone(&queue), store.resource.plural.clone());
-        let others: Vec<Arc<Store>> = shared.stores.clone();
+    for store in &stores(shared) {
+        let (wake, kind) = (Arc::clone(&queue), store.resource.qualified());
+        let others: Vec<Arc<Store>> = stores(shared);
         store.on_change(move |old, new| match (old, new) {
             (_, Some(object)) => {
                 let owned = !list(object, "metadata.ownerReferences").is_empty();
                 if owned || object::deleting(object) {
-                    wake.add(format!("{plural} {}", object::key(object)));
+                    wake.add(format!("{kind} {}", object::key(object)));
                 }
             }
             (Some(object), None) => {
                 for store in &others {
                     for item in dependents(store, object) {
-                        wake.add(format!("{} {}", store.resource.plural, object::key(&item)));
+                        wake.add(format!(
+                            "{} {}",
+                            store.resource.qualified(),
+                            object::key(&item)
+                        ));
                     }
                 }
                 // This may unblock an owner that is waiting for its dependents.
@@ -40,7 +76,7 @@ pub fn start(shared: &Arc<Shared>) {
                         } else {
                             text(owner, "name").to_string()
                         };
-                        wake.add(format!("{} {key}", resource.plural));
+                        wake.add(format!("{} {key}", resource.qualified()));
                     }
                 }
             }
@@ -79,10 +115,14 @@ fn has_finalizer(object: &Value, name: &str) -> bool {
 }
 
 async fn sync(shared: &Arc<Shared>, queue: &Arc<Queue>, item: &str) -> Result<()> {
-    let Some((plural, key)) = item.split_once(' ') else {
+    let Some((kind, key)) = item.split_once(' ') else {
         return Ok(());
     };
-    let store = shared.store(plural);
+    // An owner can be of a kind that isn't collected.
+    let Some(resource) = COLLECTED.iter().find(|one| one.qualified() == kind) else {
+        return Ok(());
+    };
+    let store = shared.store(resource);
     let Some(object) = store.get(key) else {
         return Ok(());
     };
@@ -118,9 +158,9 @@ async fn owner_lives(shared: &Shared, object: &Value, owner: &Value) -> Result<b
         format!("{namespace}/{name}")
     };
     let uid = text(owner, "uid");
-    let known = shared.stores.iter().find(|s| s.resource.is(resource));
+    let known = COLLECTED.iter().find(|kind| kind.is(resource));
     if known
-        .and_then(|s| s.get(&key))
+        .and_then(|kind| shared.store(kind).get(&key))
         .is_some_and(|o| object::uid(&o) == uid)
     {
         return Ok(true);
@@ -153,13 +193,19 @@ async fn collect(shared: &Shared, store: &Store, object: &Value) -> Result<()> {
         };
         shared
             .client
-            .delete(store.resource, namespace, name, object::uid(object), policy)
+            .delete(
+                &store.resource,
+                namespace,
+                name,
+                object::uid(object),
+                policy,
+            )
             .await
     } else if living.len() < owners.len() {
         let patch = json!({"metadata": {"uid": object::uid(object), "ownerReferences": living}});
         shared
             .client
-            .patch(store.resource, namespace, name, "", &patch)
+            .patch(&store.resource, namespace, name, "", &patch)
             .await
             .map(drop)
     } else {
@@ -180,7 +226,7 @@ async fn drop_finalizer(shared: &Shared, store: &Store, object: &Value, name: &s
     let done = shared
         .client
         .patch(
-            store.resource,
+            &store.resource,
             object::namespace(object),
             object::name(object),
             "",
@@ -196,7 +242,7 @@ async fn drop_finalizer(shared: &Shared, store: &Store, object: &Value, name: &s
 /// Orphans the dependents, then removes the owner's finalizer.
 async fn orphan(shared: &Shared, store: &Store, owner: &Value) -> Result<()> {
     let uid = object::uid(owner);
-    for other in &shared.stores {
+    for other in &stores(shared) {
         for item in dependents(other, owner) {
             let rest: Vec<&Value> = list(&item, "metadata.ownerReferences")
                 .iter()
@@ -206,7 +252,7 @@ async fn orphan(shared: &Shared, store: &Store, owner: &Value) -> Result<()> {
             let done = shared
                 .client
                 .patch(
-                    other.resource,
+                    &other.resource,
                     object::namespace(&item),
                     object::name(&item),
                     "",
@@ -232,7 +278,7 @@ async fn foreground(
 ) -> Result<()> {
     let uid = object::uid(owner);
     let mut blocked = false;
-    for other in &shared.stores {
+    for other in &stores(shared) {
         for dependent in dependents(other, owner) {
             let blocks = list(&dependent, "metadata.ownerReferences")
                 .iter()
@@ -244,7 +290,7 @@ async fn foreground(
             let done = shared
                 .client
                 .delete(
-                    other.resource,
+                    &other.resource,
                     object::namespace(&dependent),
                     object::name(&dependent),
                     object::uid(&dependent),

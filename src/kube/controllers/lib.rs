@@ -7,13 +7,15 @@
 use std::ffi::OsString;
 use std::path::Path;
 use std::process::ExitCode;
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 
 use kube_api::flags::{Flags, Kind, Table};
-use kube_api::object::{self, text, typed};
-use kube_api::resources::{self, Resource};
+use kube_api::object::{self, text};
+use kube_api::resources::Resource;
 use kube_client::{Client, Recorder, Store};
+use parking_lot::Mutex;
 use serde_json::{Value, json};
+use tokio::sync::watch;
 
 mod accounts;
 mod aggregation;
@@ -103,44 +105,31 @@ const FLAGS: Table = Table {
 struct Shared {
     client: Client,
     events: Recorder,
-    stores: Vec<Arc<Store>>,
+    stores: Mutex<Vec<Arc<Store>>>,
+    /// Set once all controllers have added their handlers; informers wait for it.
+    started: watch::Sender<bool>,
 }
 
 impl Shared {
-    /// The store of a kind that [`STORES`] lists.
-    fn store(&self, plural: &str) -> Arc<Store> {
-        let found = self.stores.iter().find(|s| s.resource.plural == plural);
-        Arc::clone(found.unwrap_or(&self.stores[0]))
+    /// The shared informer of a kind, created on first use. It is empty until [`Store::synced`]
+    /// returns.
+    fn store(&self, resource: &Arc<Resource>) -> Arc<Store> {
+        let mut stores = self.stores.lock();
+        if let Some(store) = stores.iter().find(|store| store.resource == *resource) {
+            return Arc::clone(store);
+        }
+        let store = Store::new(resource, "");
+        stores.push(Arc::clone(&store));
+        let run = Arc::clone(&store).run(self.client.clone());
+        let mut started = self.started.subscribe();
+        tokio::spawn(async move {
+            if started.wait_for(|started| *started).await.is_ok() {
+                run.await;
+            }
+        });
+        store
     }
 }
-
-/// The kinds that are watched, for the controllers and for garbage collection.
-static STORES: &[&LazyLock<Arc<Resource>>] = &[
-    &resources::PODS,
-    &resources::NODES,
-    &resources::NAMESPACES,
-    &resources::SERVICES,
-    &resources::ENDPOINTS,
-    &resources::SERVICE_ACCOUNTS,
-    &resources::CONFIG_MAPS,
-    &resources::SECRETS,
-    &resources::REPLICATION_CONTROLLERS,
-    &resources::PERSISTENT_VOLUMES,
-    &resources::PERSISTENT_VOLUME_CLAIMS,
-    &resources::DEPLOYMENTS,
-    &resources::REPLICA_SETS,
-    &resources::DAEMON_SETS,
-    &resources::STATEFUL_SETS,
-    &resources::CONTROLLER_REVISIONS,
-    &resources::JOBS,
-    &resources::CRON_JOBS,
-    &resources::ENDPOINT_SLICES,
-    &resources::LEASES,
-    &resources::POD_DISRUPTION_BUDGETS,
-    &resources::CERTIFICATE_SIGNING_REQUESTS,
-    &resources::STORAGE_CLASSES,
-    &resources::CLUSTER_ROLES,
-];
 
 /// The applet `kube-controller-manager`.
 pub fn run(args: Vec<OsString>) -> ExitCode {
@@ -210,19 +199,14 @@ async fn manage(flags: Flags) -> Result<(), String> {
             () = component::terminated() => return Ok(()),
         }
     }
-    let stores: Vec<Arc<Store>> = STORES
-        .iter()
-        .map(|resource| Store::new(resource, ""))
-        .collect();
     let shared = Arc::new(Shared {
         events: Recorder::start(client.clone(), "controllermanager"),
         client,
-        stores,
+        stores: Mutex::default(),
+        started: watch::Sender::new(false),
     });
     start(&shared, settings);
-    for store in &shared.stores {
-        tokio::spawn(Arc::clone(store).run(shared.client.clone()));
-    }
+    shared.started.send_replace(true);
     component::terminated().await;
     Ok(())
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use component::now;
 use kube_api::object::{self, list, set, text};
-use kube_api::resources::Registry;
+use kube_api::resources::{self, Resource};
 use kube_client::{Queue, Result, work};
 use serde_json::{Value, json};
 
@@ -15,7 +15,7 @@ use super::Shared;
 /// Starts the controller.
 pub fn start(shared: &Arc<Shared>) {
     let queue = Queue::new();
-    let store = shared.store("namespaces");
+    let store = shared.store(&resources::NAMESPACES);
     let wake = Arc::clone(&queue);
     store.on_change(move |_, new| {
         if let Some(namespace) = new.filter(|n| object::deleting(n)) {
@@ -37,8 +37,8 @@ pub fn start(shared: &Arc<Shared>) {
 
 /// One pass; true if something is left.
 async fn sync(shared: &Shared, name: &str) -> Result<bool> {
-    let store = shared.store("namespaces");
-    let current = match shared.client.get(store.resource, "", name).await {
+    let store = shared.store(&resources::NAMESPACES);
+    let current = match shared.client.get(&store.resource, "", name).await {
         Ok(current) => current,
         Err(error) if error.is_not_found() => return Ok(false),
         Err(error) => return Err(error),
@@ -47,8 +47,11 @@ async fn sync(shared: &Shared, name: &str) -> Result<bool> {
         return Ok(false);
     }
     let (mut left, mut stuck): (Vec<String>, Vec<String>) = (Vec::new(), Vec::new());
-    let kinds = Registry::builtin().stored();
-    for resource in kinds.iter().filter(|kind| kind.namespaced) {
+    let kinds = shared.client.discover().await?.preferred();
+    for resource in kinds
+        .iter()
+        .filter(|kind| kind.namespaced && kind.supports("deletecollection"))
+    {
         let items = shared.client.list(resource, name, "").await?;
         if list(&items, "items").is_empty() {
             continue;
@@ -83,7 +86,7 @@ async fn sync(shared: &Shared, name: &str) -> Result<bool> {
     set(&mut done, "spec.finalizers", json!(finalizers));
     match shared
         .client
-        .update(store.resource, &done, "finalize")
+        .update(&store.resource, &done, "finalize")
         .await
     {
         Ok(_) => Ok(false),
@@ -92,7 +95,7 @@ async fn sync(shared: &Shared, name: &str) -> Result<bool> {
     }
 }
 
-fn resource_name(resource: &kube_api::resources::Resource) -> String {
+fn resource_name(resource: &Resource) -> String {
     format!("{}.{}", resource.plural, resource.group)
 }
 
@@ -103,7 +106,7 @@ async fn conditions(
     left: &[String],
     stuck: &[String],
 ) -> Result<()> {
-    let store = shared.store("namespaces");
+    let store = shared.store(&resources::NAMESPACES);
     let time = kube_api::time::rfc3339(now());
     let mut wanted = vec![(
         "NamespaceContentRemaining",
@@ -145,7 +148,7 @@ async fn conditions(
         set(&mut namespace, "status.conditions", json!(all));
         shared
             .client
-            .update(store.resource, &namespace, "status")
+            .update(&store.resource, &namespace, "status")
             .await?;
     }
     Ok(())

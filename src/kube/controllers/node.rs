@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use component::now;
 use kube_api::object::{self, at, condition, flag, list, set, text};
 use kube_api::placement::tolerates;
+use kube_api::resources;
 use kube_client::{Queue, Recorder, Result, Store, work};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
@@ -41,9 +42,9 @@ pub fn start(shared: &Arc<Shared>, grace_ms: u64) {
     let controller = Arc::new(Controller {
         shared: Arc::clone(shared),
         events: shared.events.of("node-controller"),
-        nodes: shared.store("nodes"),
-        pods: shared.store("pods"),
-        leases: shared.store("leases"),
+        nodes: shared.store(&resources::NODES),
+        pods: shared.store(&resources::PODS),
+        leases: shared.store(&resources::LEASES),
         heard: Mutex::new(HashMap::new()),
         queue: Queue::new(),
         evictions: Queue::new(),
@@ -198,7 +199,7 @@ impl Controller {
         set(&mut new, "status.conditions", json!(conditions));
         self.shared
             .client
-            .update(self.nodes.resource, &new, "status")
+            .update(&self.nodes.resource, &new, "status")
             .await?;
         Ok(())
     }
@@ -262,7 +263,7 @@ impl Controller {
         let written = self
             .shared
             .client
-            .patch(self.nodes.resource, "", object::name(node), "", &patch)
+            .patch(&self.nodes.resource, "", object::name(node), "", &patch)
             .await?;
         self.nodes.observe(&written);
         Ok(())
@@ -275,7 +276,7 @@ impl Controller {
             return Ok(());
         }
         let name = object::name(node);
-        let typed = super::typed(self.nodes.resource, node);
+        let typed = self.nodes.resource.typed(node);
         self.events.normal(
             &typed,
             "NodeNotReady",
@@ -299,11 +300,11 @@ impl Controller {
             let written = self
                 .shared
                 .client
-                .update(self.pods.resource, &new, "status")
+                .update(&self.pods.resource, &new, "status")
                 .await;
             match written {
                 Ok(_) => {
-                    let pod = super::typed(self.pods.resource, &pod);
+                    let pod = self.pods.resource.typed(&pod);
                     self.events
                         .warning(&pod, "NodeNotReady", "Node is not ready");
                 }
@@ -365,7 +366,7 @@ impl Controller {
     }
 
     async fn go(&self, pod: &Value) -> Result<()> {
-        let typed = super::typed(self.pods.resource, pod);
+        let typed = self.pods.resource.typed(pod);
         let events = self.shared.events.of("taint-eviction-controller");
         events.normal(
             &typed,
@@ -376,7 +377,7 @@ impl Controller {
             .shared
             .client
             .delete(
-                self.pods.resource,
+                &self.pods.resource,
                 object::namespace(pod),
                 object::name(pod),
                 object::uid(pod),
@@ -392,7 +393,7 @@ impl Controller {
     /// A Pod of a node that does not exist (any more) is removed at once.
     async fn orphaned(&self, pod: &Value, node: &str) -> Result<()> {
         self.nodes.synced().await;
-        match self.shared.client.get(self.nodes.resource, "", node).await {
+        match self.shared.client.get(&self.nodes.resource, "", node).await {
             Ok(_) => return Ok(()),
             Err(error) if error.is_not_found() => {}
             Err(error) => return Err(error),

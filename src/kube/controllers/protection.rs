@@ -5,6 +5,7 @@
 use std::sync::Arc;
 
 use kube_api::object::{self, list, set, text};
+use kube_api::resources::{self, Resource};
 use kube_client::{Queue, Result, work};
 use serde_json::{Value, json};
 
@@ -16,9 +17,9 @@ const VOLUMES: &str = "kubernetes.io/pv-protection";
 /// Starts the controller of claims.
 pub fn start_claims(shared: &Arc<Shared>) {
     let queue = Queue::new();
-    watch(shared, &queue, "persistentvolumeclaims", CLAIMS);
+    watch(shared, &queue, &resources::PERSISTENT_VOLUME_CLAIMS, CLAIMS);
     let wake = Arc::clone(&queue);
-    shared.store("pods").on_change(move |old, new| {
+    shared.store(&resources::PODS).on_change(move |old, new| {
         let replaced = old.map(object::uid) != new.map(object::uid);
         // One on a node that goes on frees nothing.
         let gone = old.filter(|_| replaced);
@@ -32,24 +33,24 @@ pub fn start_claims(shared: &Arc<Shared>) {
     let shared = Arc::clone(shared);
     work("pvcprotection", &queue, 2, move |key| {
         let shared = Arc::clone(&shared);
-        async move { sync(&shared, "persistentvolumeclaims", CLAIMS, &key).await }
+        async move { sync(&shared, &resources::PERSISTENT_VOLUME_CLAIMS, CLAIMS, &key).await }
     });
 }
 
 /// Starts the controller of volumes.
 pub fn start_volumes(shared: &Arc<Shared>) {
     let queue = Queue::new();
-    watch(shared, &queue, "persistentvolumes", VOLUMES);
+    watch(shared, &queue, &resources::PERSISTENT_VOLUMES, VOLUMES);
     let shared = Arc::clone(shared);
     work("pvprotection", &queue, 1, move |key| {
         let shared = Arc::clone(&shared);
-        async move { sync(&shared, "persistentvolumes", VOLUMES, &key).await }
+        async move { sync(&shared, &resources::PERSISTENT_VOLUMES, VOLUMES, &key).await }
     });
 }
 
-fn watch(shared: &Shared, queue: &Arc<Queue>, plural: &str, finalizer: &'static str) {
+fn watch(shared: &Shared, queue: &Arc<Queue>, kind: &Arc<Resource>, finalizer: &'static str) {
     let wake = Arc::clone(queue);
-    shared.store(plural).on_change(move |_, new| {
+    shared.store(kind).on_change(move |_, new| {
         if let Some(object) = new.filter(|o| object::deleting(o) == protected(o, finalizer)) {
             wake.add(object::key(object));
         }
@@ -78,8 +79,8 @@ fn claims(pod: &Value) -> impl Iterator<Item = String> {
 
 /// Takes the finalizer from what is to go and nobody uses; gives it to what has none, from
 /// before there was protection.
-async fn sync(shared: &Shared, plural: &str, finalizer: &str, key: &str) -> Result<()> {
-    let store = shared.store(plural);
+async fn sync(shared: &Shared, kind: &Arc<Resource>, finalizer: &str, key: &str) -> Result<()> {
+    let store = shared.store(kind);
     let Some(current) = store.get(key) else {
         return Ok(());
     };
@@ -95,7 +96,7 @@ async fn sync(shared: &Shared, plural: &str, finalizer: &str, key: &str) -> Resu
     }
     let mut new = (*current).clone();
     set(&mut new, "metadata.finalizers", json!(finalizers));
-    match shared.client.update(store.resource, &new, "").await {
+    match shared.client.update(&store.resource, &new, "").await {
         Err(error) if !error.is_not_found() => Err(error),
         _ => Ok(()),
     }
@@ -109,12 +110,12 @@ async fn in_use(shared: &Shared, object: &Value) -> Result<bool> {
         !text(pod, "spec.nodeName").is_empty()
             && claims(pod).any(|name| name == object::name(object))
     };
-    let (pods, namespace) = (shared.store("pods"), object::namespace(object));
+    let (pods, namespace) = (shared.store(&resources::PODS), object::namespace(object));
     if pods.in_namespace(namespace).iter().any(|pod| uses(pod)) {
         return Ok(true);
     }
     // The local copy may not have the newest Pod yet.
-    let now = shared.client.list(pods.resource, namespace, "").await?;
+    let now = shared.client.list(&pods.resource, namespace, "").await?;
     Ok(list(&now, "items").iter().any(uses))
 }
 

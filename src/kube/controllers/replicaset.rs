@@ -8,13 +8,14 @@ use std::time::{Duration, Instant};
 use component::now;
 use futures_util::future::join_all;
 use kube_api::object::{self, at, int, set, text};
+use kube_api::resources;
 use kube_api::selector::LabelSelector;
 use kube_client::{Error, Queue, Result, Store, work};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use super::claim::claim;
-use super::{Shared, active, available, owner, template, typed};
+use super::{Shared, active, available, owner, template};
 
 /// Maximum number of Pods to create or delete per sync.
 const BURST: usize = 500;
@@ -39,8 +40,8 @@ pub fn start(shared: &Arc<Shared>) {
     let queue = Queue::new();
     let controller = Arc::new(Controller {
         shared: Arc::clone(shared),
-        sets: shared.store("replicasets"),
-        pods: shared.store("pods"),
+        sets: shared.store(&resources::REPLICA_SETS),
+        pods: shared.store(&resources::PODS),
         queue: Arc::clone(&queue),
         expected: Mutex::new(HashMap::new()),
     });
@@ -118,7 +119,7 @@ impl Controller {
             self.expected.lock().remove(key);
             return Ok(());
         };
-        let set = typed(self.sets.resource, &set);
+        let set = self.sets.resource.typed(&set);
         let mine = self.claim(&set).await?;
         let mut failure = None;
         if self.satisfied(key) && !object::deleting(&set) {
@@ -153,12 +154,12 @@ impl Controller {
             at(set, "spec.template"),
             namespace,
             object::name(set),
-            owner(set, self.sets.resource),
+            owner(set, &self.sets.resource),
         );
         let attempts = (0..count).map(|_| {
             self.shared
                 .client
-                .create(self.pods.resource, namespace, pod.clone())
+                .create(&self.pods.resource, namespace, pod.clone())
         });
         let mut failure = None;
         for result in join_all(attempts).await {
@@ -204,7 +205,7 @@ impl Controller {
             let done = self
                 .shared
                 .client
-                .delete(self.pods.resource, object::namespace(pod), name, uid, "")
+                .delete(&self.pods.resource, object::namespace(pod), name, uid, "")
                 .await;
             match done {
                 Ok(()) => events.normal(set, "SuccessfulDelete", format!("Deleted pod: {name}")),
@@ -271,7 +272,7 @@ impl Controller {
         let written = self
             .shared
             .client
-            .update(self.sets.resource, &new, "status")
+            .update(&self.sets.resource, &new, "status")
             .await?;
         self.sets.observe(&written);
         Ok(())

@@ -7,6 +7,7 @@ use base64::Engine as _;
 use component::{now, random};
 use kube_api::certificate::Validity;
 use kube_api::object::{self, int, list, set, text};
+use kube_api::resources;
 use kube_api::signing::{self, Request};
 use kube_client::{Error, Queue, Result, work};
 use serde_json::{Value, json};
@@ -33,7 +34,7 @@ pub fn start(shared: &Arc<Shared>, authority: Authority) {
     let queue = Queue::new();
     let wake = Arc::clone(&queue);
     shared
-        .store("certificatesigningrequests")
+        .store(&resources::CERTIFICATE_SIGNING_REQUESTS)
         .on_change(move |_, new| {
             if let Some(request) = new.filter(|r| waits(r)) {
                 wake.add(object::name(request));
@@ -55,14 +56,14 @@ fn waits(request: &Value) -> bool {
 }
 
 async fn sync(shared: &Shared, authority: &Authority, name: &str) -> Result<()> {
-    let store = shared.store("certificatesigningrequests");
+    let store = shared.store(&resources::CERTIFICATE_SIGNING_REQUESTS);
     let Some(current) = store.get(name).filter(|r| waits(r)) else {
         return Ok(());
     };
     let Some(answered) = answer(authority, &current)? else {
         return Ok(());
     };
-    let written = shared.client.update(store.resource, &answered, "status");
+    let written = shared.client.update(&store.resource, &answered, "status");
     store.observe(&written.await?);
     Ok(())
 }

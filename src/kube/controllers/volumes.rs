@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use kube_api::object::{self, at, list, set, text};
 use kube_api::quantity::Quantity;
+use kube_api::resources;
 use kube_api::selector::LabelSelector;
 use kube_client::{Queue, Result, work};
 use parking_lot::Mutex;
@@ -20,16 +21,16 @@ const ALL: &str = "all";
 /// Starts the controller.
 pub fn start(shared: &Arc<Shared>) {
     let queue = Queue::new();
-    for plural in [
-        "persistentvolumes",
-        "persistentvolumeclaims",
-        "storageclasses",
+    for kind in [
+        &resources::PERSISTENT_VOLUMES,
+        &resources::PERSISTENT_VOLUME_CLAIMS,
+        &resources::STORAGE_CLASSES,
     ] {
         let wake = Arc::clone(&queue);
-        shared.store(plural).on_change(move |_, _| wake.add(ALL));
+        shared.store(kind).on_change(move |_, _| wake.add(ALL));
     }
     let wake = Arc::clone(&queue);
-    shared.store("pods").on_change(move |old, new| {
+    shared.store(&resources::PODS).on_change(move |old, new| {
         // A Pod that has its node may be what a claim waits for.
         let placed =
             |pod: Option<&Value>| pod.is_some_and(|p| !text(p, "spec.nodeName").is_empty());
@@ -49,12 +50,12 @@ type Told = Mutex<HashSet<(String, &'static str)>>;
 
 async fn sync(shared: &Shared, told: &Told) -> Result<()> {
     let (volumes, claims) = (
-        shared.store("persistentvolumes"),
-        shared.store("persistentvolumeclaims"),
+        shared.store(&resources::PERSISTENT_VOLUMES),
+        shared.store(&resources::PERSISTENT_VOLUME_CLAIMS),
     );
     volumes.synced().await;
     claims.synced().await;
-    shared.store("storageclasses").synced().await;
+    shared.store(&resources::STORAGE_CLASSES).synced().await;
     let mut refused = Ok(());
     let all = claims.all();
     let lives = |uid: &str| all.iter().any(|claim| object::uid(claim) == uid);
@@ -83,7 +84,11 @@ async fn sync(shared: &Shared, told: &Told) -> Result<()> {
         if text(&volume, "status.phase") != phase {
             let mut new = (*volume).clone();
             set(&mut new, "status.phase", json!(phase));
-            match shared.client.update(volumes.resource, &new, "status").await {
+            match shared
+                .client
+                .update(&volumes.resource, &new, "status")
+                .await
+            {
                 Ok(written) => volumes.observe(&written),
                 Err(error) => refused = refused.and(Err(error)),
             }
@@ -95,7 +100,7 @@ async fn sync(shared: &Shared, told: &Told) -> Result<()> {
 /// Why a claim waits whose class binds for Pods only: none that uses it has a node yet.
 fn waits_for_a_pod(shared: &Shared, claim: &Value) -> Option<(&'static str, &'static str)> {
     let class = shared
-        .store("storageclasses")
+        .store(&resources::STORAGE_CLASSES)
         .get(text(claim, "spec.storageClassName"))?;
     let later = text(&class, "volumeBindingMode") == "WaitForFirstConsumer";
     let uses = |pod: &Value| {
@@ -103,7 +108,9 @@ fn waits_for_a_pod(shared: &Shared, claim: &Value) -> Option<(&'static str, &'st
         let mut names = volumes.map(|v| text(v, "persistentVolumeClaim.claimName"));
         !text(pod, "spec.nodeName").is_empty() && names.any(|name| name == object::name(claim))
     };
-    let pods = shared.store("pods").in_namespace(object::namespace(claim));
+    let pods = shared
+        .store(&resources::PODS)
+        .in_namespace(object::namespace(claim));
     (later && !pods.iter().any(|pod| uses(pod))).then_some((
         "WaitForFirstConsumer",
         "waiting for first consumer to be created before binding",
@@ -113,9 +120,9 @@ fn waits_for_a_pod(shared: &Shared, claim: &Value) -> Option<(&'static str, &'st
 /// Says once in an event why a claim waits.
 fn tell(shared: &Shared, told: &Told, claim: &Value, reason: &'static str, message: &str) {
     if told.lock().insert((object::uid(claim).to_owned(), reason)) {
-        let claims = shared.store("persistentvolumeclaims");
+        let claims = shared.store(&resources::PERSISTENT_VOLUME_CLAIMS);
         shared.events.of("persistentvolume-controller").normal(
-            &super::typed(claims.resource, claim),
+            &claims.resource.typed(claim),
             reason,
             message,
         );
@@ -181,8 +188,8 @@ fn fits(claim: &Value, volume: &Value) -> bool {
 /// Writes each other's names into both, the volume's first: it is what others may want.
 async fn bind(shared: &Shared, volume: &Value, claim: &Value) -> Result<()> {
     let (volumes, claims) = (
-        shared.store("persistentvolumes"),
-        shared.store("persistentvolumeclaims"),
+        shared.store(&resources::PERSISTENT_VOLUMES),
+        shared.store(&resources::PERSISTENT_VOLUME_CLAIMS),
     );
     let mut owned = volume.clone();
     set(
@@ -195,21 +202,21 @@ async fn bind(shared: &Shared, volume: &Value, claim: &Value) -> Result<()> {
     if at(volume, "spec.claimRef").is_null() {
         object::set_annotation(&mut owned, "pv.kubernetes.io/bound-by-controller", "yes");
     }
-    volumes.observe(&shared.client.update(volumes.resource, &owned, "").await?);
+    volumes.observe(&shared.client.update(&volumes.resource, &owned, "").await?);
     let mut bound = claim.clone();
     object::set_annotation(&mut bound, "pv.kubernetes.io/bind-completed", "yes");
     if text(claim, "spec.volumeName").is_empty() {
         set(&mut bound, "spec.volumeName", json!(object::name(volume)));
         object::set_annotation(&mut bound, "pv.kubernetes.io/bound-by-controller", "yes");
     }
-    let mut bound = shared.client.update(claims.resource, &bound, "").await?;
+    let mut bound = shared.client.update(&claims.resource, &bound, "").await?;
     set(
         &mut bound,
         "status",
         json!({"phase": "Bound", "accessModes": at(volume, "spec.accessModes"),
             "capacity": at(volume, "spec.capacity")}),
     );
-    let written = shared.client.update(claims.resource, &bound, "status");
+    let written = shared.client.update(&claims.resource, &bound, "status");
     claims.observe(&written.await?);
     Ok(())
 }

@@ -186,7 +186,7 @@ impl Scheduler {
         if self.assumed.lock().contains_key(key) {
             return Ok(());
         }
-        let pod = object::typed(self.pods.resource, &pod);
+        let pod = self.pods.resource.typed(&pod);
         let nodes = self.nodes.all();
         if let Some(why) = claims::trouble(&pod, |key| self.claims.get(key)) {
             let none = format!("0/{} nodes are available:", nodes.len());
@@ -228,7 +228,7 @@ impl Scheduler {
             .insert(key.to_string(), node.to_string());
         let done = self
             .client
-            .post(self.pods.resource, namespace, name, "binding", &binding)
+            .post(&self.pods.resource, namespace, name, "binding", &binding)
             .await;
         match done {
             Ok(_) => {
@@ -273,7 +273,11 @@ impl Scheduler {
             json!({"type": "PodScheduled", "status": "False",
             "reason": "Unschedulable", "message": why, "lastTransitionTime": since}),
         );
-        match self.client.update(self.pods.resource, &new, "status").await {
+        match self
+            .client
+            .update(&self.pods.resource, &new, "status")
+            .await
+        {
             Err(error) if error.is_not_found() => Ok(()),
             Err(error) if error.is_conflict() => {
                 self.queue
