@@ -6,6 +6,7 @@
 
 mod changes;
 mod guards;
+mod kinds;
 mod requests;
 mod settings;
 
@@ -196,7 +197,7 @@ impl Cluster {
         Process(child)
     }
 
-    fn start_apiserver(&mut self) {
+    fn apiserver_args(&self) -> Vec<String> {
         let mut args = vec![
             "--advertise-address=127.0.0.1".to_string(),
             "--bind-address=127.0.0.1".to_string(),
@@ -215,7 +216,15 @@ impl Cluster {
         ] {
             args.push(format!("--{flag}={}", self.file(file)));
         }
-        self.apiserver = Some(self.applet("kube-apiserver", &args));
+        args
+    }
+
+    fn start_apiserver(&mut self) {
+        self.apiserver = Some(self.applet("kube-apiserver", &self.apiserver_args()));
+        self.wait_until_ready();
+    }
+
+    fn wait_until_ready(&self) {
         self.until("the API server is ready", |c| {
             c.kubectl("k1.32", &["get", "--raw", "/readyz"])
                 .status

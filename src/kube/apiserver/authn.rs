@@ -5,46 +5,11 @@ use std::time::Duration;
 use http::HeaderMap;
 use net::tls::Roots;
 use rustls::pki_types::{CertificateDer, UnixTime};
-use serde_json::{Value, json};
 use x509_parser::prelude::{FromDer, X509Certificate};
 
 use crate::fresh::Fresh;
 use crate::token::Tokens;
-
-/// An authenticated (or anonymous) user.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct User {
-    /// E.g. `kubernetes-admin`, `system:serviceaccount:default:default`.
-    pub name: String,
-    /// Its unique id; empty for most.
-    pub uid: String,
-    /// E.g. `system:masters`, `system:authenticated`.
-    pub groups: Vec<String>,
-    /// Further claims.
-    pub extra: std::collections::BTreeMap<String, Vec<String>>,
-}
-
-impl User {
-    /// The anonymous user.
-    pub fn anonymous() -> User {
-        User {
-            name: "system:anonymous".to_string(),
-            groups: vec!["system:unauthenticated".to_string()],
-            ..User::default()
-        }
-    }
-    /// As `status.userInfo` of reviews shows it.
-    pub fn to_value(&self) -> Value {
-        let mut value = json!({"username": self.name, "groups": self.groups});
-        if !self.uid.is_empty() {
-            value["uid"] = json!(self.uid);
-        }
-        if !self.extra.is_empty() {
-            value["extra"] = json!(self.extra);
-        }
-        value
-    }
-}
+use crate::user::User;
 
 /// The configured authentication methods.
 pub struct Authenticator {

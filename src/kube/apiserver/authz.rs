@@ -8,8 +8,8 @@ use kube_api::object::{list, text};
 use kube_api::resources::{self, Resource};
 use serde_json::{Value, json};
 
-use crate::authn::User;
 use crate::cache::Cache;
+use crate::user::User;
 
 pub mod cover;
 

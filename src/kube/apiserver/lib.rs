@@ -18,6 +18,7 @@ mod run;
 mod server;
 mod status;
 mod token;
+mod user;
 
 pub use kinds::Kinds;
-pub use run::run_apiserver;
+pub use run::{embedded, run_apiserver};

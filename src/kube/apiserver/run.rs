@@ -11,6 +11,7 @@ use std::time::Duration;
 use go::klog;
 use kube_api::flags::{Flags, Kind, Table};
 use kube_api::resources;
+use net::BoxFuture;
 use net::http::{Handler, Keepalive, Server, ServerOptions};
 use net::tls::ServerConfig;
 use serde_json::Value;
@@ -22,6 +23,7 @@ use crate::authz::Authorizer;
 use crate::encryption::Encryption;
 use crate::etcd::Etcd;
 use crate::fresh::Fresh;
+use crate::kinds::Kinds;
 use crate::token::Tokens;
 
 mod certificates;
@@ -166,7 +168,23 @@ const FLAGS: Table = Table {
 /// Runs `kube-apiserver`.
 pub fn run_apiserver(args: Vec<OsString>) -> ExitCode {
     component::run("kube-apiserver", args, FLAGS, |flags| {
-        Box::pin(serve(flags))
+        Box::pin(serve(
+            flags,
+            Kinds::default(),
+            Box::pin(component::terminated()),
+        ))
+    })
+}
+
+/// Runs the server on the caller's runtime until that shuts down, and leaves signals alone. The
+/// caller changes what is served through `kinds`. `args` doesn't include the program's name.
+///
+/// # Errors
+/// The flags are invalid or the port is taken.
+pub fn embedded(args: Vec<String>, kinds: Kinds) -> BoxFuture<'static, Result<(), String>> {
+    Box::pin(async move {
+        let flags = FLAGS.parse(&args)?;
+        serve(flags, kinds, Box::pin(std::future::pending())).await
     })
 }
 
@@ -336,7 +354,7 @@ fn check_admission(flags: &Flags) -> Result<(), String> {
     Ok(())
 }
 
-fn build(flags: &Flags) -> Result<(App, Fresh<ServerConfig>), String> {
+fn build(flags: &Flags, kinds: Kinds) -> Result<(App, Fresh<ServerConfig>), String> {
     let modes = flags.all("authorization-mode");
     for mode in &modes {
         if !matches!(mode.as_str(), "AlwaysAllow" | "Node" | "RBAC") {
@@ -376,7 +394,7 @@ fn build(flags: &Flags) -> Result<(App, Fresh<ServerConfig>), String> {
     )?;
     let app = App::new(
         settings,
-        crate::kinds::Kinds::default(),
+        kinds,
         etcd,
         caches,
         authenticator,
@@ -386,8 +404,8 @@ fn build(flags: &Flags) -> Result<(App, Fresh<ServerConfig>), String> {
     Ok((app, server))
 }
 
-async fn serve(flags: Flags) -> Result<(), String> {
-    let (app, tls_config) = build(&flags)?;
+async fn serve(flags: Flags, kinds: Kinds, mut stop: BoxFuture<'static, ()>) -> Result<(), String> {
+    let (app, tls_config) = build(&flags, kinds)?;
     let app = Arc::new(app);
     let bind = flags.get("bind-address").unwrap_or("0.0.0.0");
     let address: SocketAddr = format!("{bind}:{}", app.settings.port)
@@ -396,7 +414,7 @@ async fn serve(flags: Flags) -> Result<(), String> {
     tokio::select! {
         () = wait_for_etcd(&app) => {}
         // Told to stop before it served anything.
-        () = component::terminated() => return Ok(()),
+        () = &mut stop => return Ok(()),
     }
     let listener = TcpListener::bind(address)
         .await
@@ -432,7 +450,7 @@ async fn serve(flags: Flags) -> Result<(), String> {
     };
     tokio::select! {
         () = accept => {}
-        () = component::terminated() => {}
+        () = &mut stop => {}
     }
     // Watches end, running requests get a moment.
     app.stopping.send_replace(true);

@@ -12,14 +12,14 @@ use rustls::pki_types::CertificateDer;
 use serde_json::json;
 
 use crate::app::App;
-use crate::authn::User;
 use crate::authz::Attributes;
 use crate::request::{Accept, MEDIA_TYPES, Query, RequestInfo, Shape};
 use crate::rest::{
-    self, Answer, Body, Context, create, delete, discovery, health, list, openapi, options, patch,
-    proxy, reviews, subresources, update, watch,
+    self, Answer, Body, Context, authorize, create, delete, discovery, health, list, openapi,
+    options, patch, proxy, reviews, subresources, update, watch,
 };
 use crate::status::Failure;
+use crate::user::User;
 
 /// Maximum request body size in bytes, as in Kubernetes.
 const MAX_BODY: usize = 3 * 1024 * 1024;
@@ -191,59 +191,6 @@ fn impersonate(app: &App, user: User, headers: &HeaderMap) -> Result<User, Failu
         become_user.groups.push(known.to_string());
     }
     Ok(become_user)
-}
-
-/// Refuses what the user may not do.
-pub fn authorize(app: &App, user: &User, info: &RequestInfo) -> Result<(), Failure> {
-    let open = ["/healthz", "/livez", "/readyz"];
-    if open.contains(&info.path.as_str()) {
-        return Ok(());
-    }
-    let wanted = Attributes {
-        verb: info.verb.clone(),
-        group: info.group.clone(),
-        resource: info.resource.clone(),
-        subresource: info.subresource.clone(),
-        namespace: info.namespace.clone(),
-        name: info.name.clone(),
-        path: info.path.clone(),
-    };
-    let decision = app.authorizer.authorize(user, &wanted);
-    if decision.allowed {
-        return Ok(());
-    }
-    let mut why = wanted.refusal(user);
-    if !decision.reason.is_empty() {
-        why.push_str(": ");
-        why.push_str(&decision.reason);
-    }
-    if info.resource.is_empty() {
-        return Err(Failure {
-            details: json!({}),
-            ..Failure::new(403, "Forbidden", format!("forbidden: {why}"))
-        });
-    }
-    let qualified = if info.group.is_empty() {
-        info.resource.clone()
-    } else {
-        format!("{}.{}", info.resource, info.group)
-    };
-    let message = if info.name.is_empty() {
-        format!("{qualified} is forbidden: {why}")
-    } else {
-        format!("{qualified} \"{}\" is forbidden: {why}", info.name)
-    };
-    let mut details = json!({"kind": info.resource});
-    if !info.name.is_empty() {
-        details["name"] = json!(info.name);
-    }
-    if !info.group.is_empty() {
-        details["group"] = json!(info.group);
-    }
-    Err(Failure {
-        details,
-        ..Failure::new(403, "Forbidden", message)
-    })
 }
 
 async fn plain_path(context: &Context, headers: &HeaderMap, method: &Method, path: &str) -> Answer {

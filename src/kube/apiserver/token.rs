@@ -12,7 +12,7 @@ use std::sync::Arc;
 use x509_parser::prelude::FromDer;
 use x509_parser::x509::SubjectPublicKeyInfo;
 
-use crate::authn::User;
+use crate::user::User;
 
 /// A public key that tokens are checked with.
 #[derive(Debug, Clone)]

@@ -191,7 +191,7 @@ async fn apply(context: &Context, resource: &Resource, mut patch: Value) -> Answ
         // Permission to patch doesn't imply permission to create.
         let mut info = context.info.clone();
         info.verb = "create".to_string();
-        crate::server::authorize(&context.app, &context.user, &info)?;
+        super::authorize(&context.app, &context.user, &info)?;
         set(&mut patch, "metadata.name", json!(name));
         let mut new = patch.clone();
         kube_api::apply::mark_applied(resource, &patch, &mut new);

@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 
 use super::create::{decode, parse};
 use super::{Answer, Context, formatted};
-use crate::authn::User;
 use crate::authz::Attributes;
 use crate::status::Failure;
+use crate::user::User;
 
 /// POST of a review.
 pub async fn review(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
