@@ -320,6 +320,16 @@ fn mistakes_are_explained_in_plain_words() {
         ),
         (
             object,
+            "access = \"a\"\nverb = \"get\"\nresource = \"deployments.aps\"",
+            "expected `deployments.apps`",
+        ),
+        (
+            object,
+            "access = \"a\"\nverb = \"get\"\nresource = \"jobs\"",
+            "expected `jobs.batch`",
+        ),
+        (
+            object,
             "answer = \"/a\"\nfact = \"object\"\nof = \"servise/a\"\nfield = \".a\"",
             "did you mean `service`?",
         ),

@@ -125,8 +125,25 @@ fn validate_request(table: &Table<'_>, verb: &str, resource: &str) {
         );
     }
     let plural = resource.split(['.', '/']).next().unwrap_or_default();
-    let is_known = plural == "*" || Registry::builtin().iter().any(|one| one.plural == plural);
-    if is_known || plural.is_empty() {
+    if plural == "*" || plural.is_empty() {
+        return;
+    }
+    let (name, group) = resource.split_once('.').unwrap_or((resource, ""));
+    let kinds = Registry::builtin()
+        .iter()
+        .filter(|one| one.plural == plural);
+    let groups: Vec<&str> = kinds.map(|one| one.group.as_str()).collect();
+    if let Some(usual) = groups.first() {
+        // In the wrong group a request is simply denied, and `allowed = false` would pass.
+        if group != "*" && !groups.contains(&group) {
+            let expected = format!("{name}.{usual}");
+            table.error(
+                "resource",
+                "lab::access",
+                &format!("`{resource}` has the wrong API group"),
+                &format!("expected `{}`", expected.trim_end_matches('.')),
+            );
+        }
         return;
     }
     let label = match Registry::builtin().by_name(plural) {
