@@ -59,7 +59,7 @@ pub(crate) struct Field<'a> {
 /// Navigation.
 impl<'a> Field<'a> {
     /// The field below this one; `path` may have several steps.
-    pub(super) fn at(&self, path: &str) -> Field<'a> {
+    pub(crate) fn at(&self, path: &str) -> Field<'a> {
         Field {
             old: self.old.map(|old| at(old, path)),
             ..self.with(at(self.value, path), &format!(".{path}"))
@@ -67,7 +67,7 @@ impl<'a> Field<'a> {
     }
 
     /// The items of the list at `path`.
-    pub(super) fn items(&self, path: &str) -> Vec<Field<'a>> {
+    pub(crate) fn items(&self, path: &str) -> Vec<Field<'a>> {
         let items = list(self.value, path).iter().enumerate();
         items
             .map(|(index, value)| self.with(value, &format!(".{path}[{index}]")))
@@ -75,7 +75,7 @@ impl<'a> Field<'a> {
     }
 
     /// Keys and fields of the map at `path`, by key.
-    pub(super) fn entries(&self, path: &str) -> Vec<(&'a str, Field<'a>)> {
+    pub(crate) fn entries(&self, path: &str) -> Vec<(&'a str, Field<'a>)> {
         let entries = map(self.value, path).into_iter().flatten();
         entries
             .map(|(key, value)| (key.as_str(), self.with(value, &format!(".{path}[{key}]"))))
@@ -84,7 +84,7 @@ impl<'a> Field<'a> {
 
     /// The same value, reported under another path. Some upstream errors don't use the field's real
     /// path.
-    pub(super) fn called(&self, path: &str) -> Field<'a> {
+    pub(crate) fn called(&self, path: &str) -> Field<'a> {
         Field {
             path: path.to_string(),
             ..self.clone()
@@ -92,7 +92,7 @@ impl<'a> Field<'a> {
     }
 
     /// Another value, reported under this field's path.
-    pub(super) fn of(&self, value: &'a Value) -> Field<'a> {
+    pub(crate) fn of(&self, value: &'a Value) -> Field<'a> {
         Field {
             value,
             ..self.clone()
@@ -100,12 +100,12 @@ impl<'a> Field<'a> {
     }
 
     /// How many errors were found so far, in the whole object.
-    pub(super) fn errors(&self) -> usize {
+    pub(crate) fn errors(&self) -> usize {
         self.found.written.borrow().len()
     }
 
     /// The same field for a rule that the schema declares.
-    pub(super) fn declared(&self) -> Field<'a> {
+    pub(crate) fn declared(&self) -> Field<'a> {
         Field {
             declared: true,
             ..self.clone()
@@ -123,37 +123,37 @@ impl<'a> Field<'a> {
     }
 
     /// Whether the field is present, even if empty.
-    pub(super) fn is_set(&self) -> bool {
+    pub(crate) fn is_set(&self) -> bool {
         !self.value.is_null()
     }
 
     /// Whether the field is missing, or an empty string, list or map.
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         empty(self.value)
     }
 
     /// Whether an update changes it.
-    pub(super) fn changed(&self) -> bool {
+    pub(crate) fn changed(&self) -> bool {
         self.old.is_some_and(|old| !same(old, self.value))
     }
 
     /// The text; empty if there is none.
-    pub(super) fn text(&self) -> &'a str {
+    pub(crate) fn text(&self) -> &'a str {
         self.value.as_str().unwrap_or("")
     }
 
     /// The text at `path` below; empty if there is none.
-    pub(super) fn text_at(&self, path: &str) -> &'a str {
+    pub(crate) fn text_at(&self, path: &str) -> &'a str {
         text(self.value, path)
     }
 
     /// The number at `path` below; zero if there is none.
-    pub(super) fn int_at(&self, path: &str) -> i64 {
+    pub(crate) fn int_at(&self, path: &str) -> i64 {
         int(self.value, path).unwrap_or(0)
     }
 
     /// The quantity, if it is one.
-    pub(super) fn quantity(&self) -> Option<Quantity> {
+    pub(crate) fn quantity(&self) -> Option<Quantity> {
         quantity(self.value)
     }
 }
@@ -178,50 +178,50 @@ impl Field<'_> {
     }
 
     /// Reports an invalid value. A missing one is shown as an empty string.
-    pub(super) fn invalid(&self, detail: &str) {
+    pub(crate) fn invalid(&self, detail: &str) {
         let none = Value::from("");
         self.invalid_as(if self.is_set() { self.value } else { &none }, detail);
     }
 
     /// Reports an invalid value, showing `value`.
-    pub(super) fn invalid_as(&self, value: &Value, detail: &str) {
+    pub(crate) fn invalid_as(&self, value: &Value, detail: &str) {
         self.add(FieldError::invalid(self.path.as_str(), value, detail));
     }
 
     /// Reports an invalid value, already formatted as `shown`.
-    pub(super) fn invalid_text(&self, shown: &str, detail: &str) {
+    pub(crate) fn invalid_text(&self, shown: &str, detail: &str) {
         self.add_text("FieldValueInvalid", join(["Invalid value", shown, detail]));
     }
 
     /// Reports a value longer than `most` bytes.
-    pub(super) fn too_long(&self, most: usize) {
+    pub(crate) fn too_long(&self, most: usize) {
         let message = format!("Too long: may not be more than {most} bytes");
         self.add_text("FieldValueTooLong", message);
     }
 
     /// Reports a missing value.
-    pub(super) fn missing(&self, detail: &str) {
+    pub(crate) fn missing(&self, detail: &str) {
         self.add(FieldError::required(self.path.as_str(), detail));
     }
 
     /// Reports a field that must not be set or changed.
-    pub(super) fn forbidden(&self, detail: &str) {
+    pub(crate) fn forbidden(&self, detail: &str) {
         self.add_text("FieldValueForbidden", join(["Forbidden", "", detail]));
     }
 
     /// Reports a reference to something that doesn't exist.
-    pub(super) fn not_found(&self, detail: &str) {
+    pub(crate) fn not_found(&self, detail: &str) {
         let value = shown(self.value);
         self.add_text("FieldValueNotFound", join(["Not found", &value, detail]));
     }
 
     /// Reports a duplicate value.
-    pub(super) fn duplicate(&self) {
+    pub(crate) fn duplicate(&self) {
         self.add(FieldError::duplicate(self.path.as_str(), self.value));
     }
 
     /// Reports a duplicate value, already formatted as `shown`.
-    pub(super) fn duplicate_text(&self, shown: &str, detail: &str) {
+    pub(crate) fn duplicate_text(&self, shown: &str, detail: &str) {
         self.add_text(
             "FieldValueDuplicate",
             join(["Duplicate value", shown, detail]),
@@ -229,7 +229,7 @@ impl Field<'_> {
     }
 
     /// Reports a value that isn't in `allowed`. A missing one is shown as an empty string.
-    pub(super) fn unsupported(&self, allowed: &[&str]) {
+    pub(crate) fn unsupported(&self, allowed: &[&str]) {
         match self.value {
             Value::Null => self.unsupported_text("\"\"", allowed),
             value => self.unsupported_text(&shown(value), allowed),
@@ -237,7 +237,7 @@ impl Field<'_> {
     }
 
     /// Reports a preformatted `value` that isn't in `allowed`.
-    pub(super) fn unsupported_text(&self, value: &str, allowed: &[&str]) {
+    pub(crate) fn unsupported_text(&self, value: &str, allowed: &[&str]) {
         let allowed: Vec<String> = allowed.iter().map(|word| format!("{word:?}")).collect();
         self.add_text(
             "FieldValueNotSupported",
@@ -252,7 +252,7 @@ impl Field<'_> {
 /// Rules.
 impl Field<'_> {
     /// Requires a value, and returns whether there is one.
-    pub(super) fn required(&self, detail: &str) -> bool {
+    pub(crate) fn required(&self, detail: &str) -> bool {
         if self.is_empty() {
             self.missing(detail);
         }
@@ -260,35 +260,35 @@ impl Field<'_> {
     }
 
     /// If it is set, it must be one of `allowed`.
-    pub(super) fn one_of(&self, allowed: &[&str]) {
+    pub(crate) fn one_of(&self, allowed: &[&str]) {
         if self.is_set() && !allowed.contains(&self.text()) {
             self.unsupported(allowed);
         }
     }
 
     /// It must be one of `allowed`; a missing one counts as an empty string.
-    pub(super) fn must_be(&self, allowed: &[&str]) {
+    pub(crate) fn must_be(&self, allowed: &[&str]) {
         if !allowed.contains(&self.text()) {
             self.unsupported(allowed);
         }
     }
 
     /// Reports each problem that `format` finds in the string.
-    pub(super) fn format<P: IntoIterator<Item = String>>(&self, format: impl Fn(&str) -> P) {
+    pub(crate) fn format<P: IntoIterator<Item = String>>(&self, format: impl Fn(&str) -> P) {
         for problem in format(self.text()) {
             self.invalid(&problem);
         }
     }
 
     /// If it is set, the number must not be below `least`.
-    pub(super) fn at_least(&self, least: i64) {
+    pub(crate) fn at_least(&self, least: i64) {
         if self.value.as_i64().is_some_and(|number| number < least) {
             self.invalid(&format!("must be greater than or equal to {least}"));
         }
     }
 
     /// If it is set, the number must be between `low` and `high`.
-    pub(super) fn between(&self, low: i64, high: i64) {
+    pub(crate) fn between(&self, low: i64, high: i64) {
         let number = self.value.as_i64();
         if number.is_some_and(|number| !(low..=high).contains(&number)) {
             self.invalid(&format!("must be between {low} and {high}, inclusive"));
@@ -296,28 +296,28 @@ impl Field<'_> {
     }
 
     /// The quantity must not be below zero.
-    pub(super) fn not_negative(&self) {
+    pub(crate) fn not_negative(&self) {
         if self.quantity().is_some_and(Quantity::is_negative) {
             self.invalid("must be greater than or equal to 0");
         }
     }
 
     /// The quantity must be more than zero.
-    pub(super) fn positive(&self) {
+    pub(crate) fn positive(&self) {
         if self.quantity().is_some_and(|size| size <= Quantity::ZERO) {
             self.invalid("must be greater than zero");
         }
     }
 
     /// A text must not be longer than `most` bytes.
-    pub(super) fn shorter(&self, most: usize) {
+    pub(crate) fn shorter(&self, most: usize) {
         if self.text().len() > most {
             self.too_long(most);
         }
     }
 
     /// Allows at most `most` items, and returns whether the list complies.
-    pub(super) fn at_most_items(&self, most: usize) -> bool {
+    pub(crate) fn at_most_items(&self, most: usize) -> bool {
         let count = self.value.as_array().map_or(0, Vec::len);
         if count > most {
             let message = format!("Too many: {count}: must have at most {most} items");
@@ -327,7 +327,7 @@ impl Field<'_> {
     }
 
     /// Forbids changes on update.
-    pub(super) fn immutable(&self) {
+    pub(crate) fn immutable(&self) {
         if self.changed() {
             const WHY: &str = "field is immutable";
             // Declared rules do not show the value.
@@ -340,7 +340,7 @@ impl Field<'_> {
     }
 
     /// The declarative rules "required" and "immutable".
-    pub(super) fn fixed(&self) {
+    pub(crate) fn fixed(&self) {
         if !self.changed() {
             self.declared().required("");
             return;
@@ -350,12 +350,12 @@ impl Field<'_> {
     }
 
     /// A map of labels.
-    pub(super) fn labels(&self) {
+    pub(crate) fn labels(&self) {
         labels(self.value, &self.path, &mut self.found.written.borrow_mut());
     }
 
     /// A label selector.
-    pub(super) fn selector(&self) {
+    pub(crate) fn selector(&self) {
         self.at("matchLabels").labels();
         for rule in self.items("matchExpressions") {
             let values = rule.at("values");
