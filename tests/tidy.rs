@@ -1,6 +1,9 @@
 //! Rules that no compiler checks: dependencies between crates, forbidden calls, stray files, and
 //! markers of unfinished work.
 
+#[path = "tidy/cycles.rs"]
+mod cycles;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -132,7 +135,6 @@ const MAY_BE_UNSAFE: &[&str] = &["node/sandbox"];
 const LONG: usize = 600;
 const MAY_BE_LONG: &[(&str, usize)] = &[
     // One table each.
-    ("src/kube/api/table/rows.rs", 900),
     // One protocol, algorithm or state each; to be split when they change next.
     ("src/kube/controllers/deployment.rs", 900),
     ("src/etcd/server/run/serving.rs", 800),
@@ -163,6 +165,19 @@ struct Ban {
 }
 
 const BANS: &[Ban] = &[
+    Ban {
+        crates: &[
+            "kube/api",
+            "kube/apiserver",
+            "kube/client",
+            "kube/controllers",
+            "kube/kubectl",
+            "kube/scheduler",
+            "lab/grade",
+        ],
+        words: &["&'static Resource"],
+        why: "kinds come and go at run time; hold an `Arc<Resource>`",
+    },
     Ban {
         crates: &[
             "etcd/ctl",
