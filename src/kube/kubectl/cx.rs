@@ -18,7 +18,7 @@ pub struct Cx {
     pub flags: Flags,
     client: OnceCell<Client>,
     chosen: OnceCell<Chosen>,
-    /// The server's kinds, once `mapping::discover` has asked for them.
+    /// The server's kinds, once `discovery::discover` has asked for them.
     pub discovered: OnceCell<Registry>,
 }
 

@@ -7,8 +7,8 @@
 use crate::cx::Cx;
 use crate::error::{Error, Outcome};
 use crate::files::write_whole;
-use crate::mapping;
 use go::quote;
+use kube_api::object::{list, text};
 use kube_api::resources::{Registry, discovery};
 use serde_json::{Value, json};
 use std::path::PathBuf;
@@ -40,7 +40,7 @@ pub async fn ask(cx: &Cx, tries: usize) -> Outcome {
     let file = cache(cx)?;
     let mut last = Ok(());
     for _ in 0..tries {
-        match mapping::discover(cx).await {
+        match discover(cx).await {
             Ok(all) => {
                 let groups = go::json::compact(&groups(all));
                 // Without the cache the next command asks again: nothing is lost.
@@ -102,4 +102,50 @@ pub async fn schemas(cx: &Cx, source: &str) -> Outcome {
         Err(e) if !matches!(e.reason(), "Forbidden" | "NotFound") => Err(refused(e)),
         _ => Ok(()),
     }
+}
+
+/// Everything the server serves, in its order.
+///
+/// # Errors
+/// The server does not answer.
+pub async fn discover(cx: &Cx) -> Outcome<&Registry> {
+    if let Some(known) = cx.discovered.get() {
+        return Ok(known);
+    }
+    let client = cx.client()?;
+    let mut found = Registry::default();
+    for path in ["/api", "/apis"] {
+        let limited = format!("{path}?timeout=32s");
+        let answer = client.get_as(&limited, discovery::ACCEPT).await?;
+        if text(&answer, "kind") == "APIGroupDiscoveryList" {
+            discovery::read_aggregated(&mut found, &answer);
+        } else {
+            one_by_one(cx, path, &answer, &mut found).await?;
+        }
+    }
+    Ok(cx.discovered.get_or_init(|| found))
+}
+
+async fn one_by_one(cx: &Cx, path: &str, answer: &Value, found: &mut Registry) -> Outcome {
+    let client = cx.client()?;
+    let versions: Vec<String> = if path == "/api" {
+        list(answer, "versions")
+            .iter()
+            .filter_map(Value::as_str)
+            .map(str::to_owned)
+            .collect()
+    } else {
+        list(answer, "groups")
+            .iter()
+            .flat_map(|g| list(g, "versions"))
+            .map(|v| text(v, "groupVersion").to_owned())
+            .collect()
+    };
+    for version in versions {
+        let Ok(resources) = client.get(&format!("{path}/{version}")).await else {
+            continue;
+        };
+        discovery::read_resource_list(found, &version, &resources);
+    }
+    Ok(())
 }

@@ -4,62 +4,15 @@
 //! uses; anything else (custom resources) is looked up by discovery.
 
 use crate::cx::Cx;
-use crate::discovery;
+use crate::discovery::{self, discover};
 use crate::error::{Error, Outcome, fail};
-use kube_api::object::{list, text};
-use kube_api::resources::discovery::{ACCEPT, read_aggregated, read_resource_list};
+use kube_api::object::text;
 use kube_api::resources::{Registry, Resource};
 use serde_json::Value;
 use std::sync::Arc;
 
 /// A built-in or discovered resource.
 pub type Res = Arc<Resource>;
-
-/// Everything the server serves, in its order.
-///
-/// # Errors
-/// The server does not answer.
-pub async fn discover(cx: &Cx) -> Outcome<&Registry> {
-    if let Some(known) = cx.discovered.get() {
-        return Ok(known);
-    }
-    let client = cx.client()?;
-    let mut found = Registry::default();
-    for path in ["/api", "/apis"] {
-        let limited = format!("{path}?timeout=32s");
-        let answer = client.get_as(&limited, ACCEPT).await?;
-        if text(&answer, "kind") == "APIGroupDiscoveryList" {
-            read_aggregated(&mut found, &answer);
-        } else {
-            one_by_one(cx, path, &answer, &mut found).await?;
-        }
-    }
-    Ok(cx.discovered.get_or_init(|| found))
-}
-
-async fn one_by_one(cx: &Cx, path: &str, answer: &Value, found: &mut Registry) -> Outcome {
-    let client = cx.client()?;
-    let versions: Vec<String> = if path == "/api" {
-        list(answer, "versions")
-            .iter()
-            .filter_map(Value::as_str)
-            .map(str::to_owned)
-            .collect()
-    } else {
-        list(answer, "groups")
-            .iter()
-            .flat_map(|g| list(g, "versions"))
-            .map(|v| text(v, "groupVersion").to_owned())
-            .collect()
-    };
-    for version in versions {
-        let Ok(resources) = client.get(&format!("{path}/{version}")).await else {
-            continue;
-        };
-        read_resource_list(found, &version, &resources);
-    }
-    Ok(())
-}
 
 /// Resolves a type name entered by the user.
 ///

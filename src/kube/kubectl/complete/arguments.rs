@@ -3,7 +3,6 @@
 use super::values::{containers, entries, objects};
 use crate::command::Arguments;
 use crate::cx::Cx;
-use crate::mapping;
 use go::completion::{Answer, Directive};
 
 /// Resource types that lead to Pods.
@@ -88,7 +87,7 @@ async fn resource_types(cx: &Cx, last: &str) -> Vec<String> {
         None => ("", last),
     };
     // Without a server there is nothing to offer.
-    let mut all = mapping::discover(cx)
+    let mut all = crate::discovery::discover(cx)
         .await
         .map(|all| all.preferred())
         .unwrap_or_default();

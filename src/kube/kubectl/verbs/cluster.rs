@@ -8,7 +8,6 @@ use crate::cx::{Cx, put, say};
 use crate::discovery;
 use crate::error::{Outcome, fail};
 use crate::flags;
-use crate::mapping;
 use crate::print::tabwriter::LIST;
 use go::pflag::{Flag, Kind};
 use kube_api::object::{list, text};
@@ -88,7 +87,7 @@ async fn api_resources(cx: &Cx) -> Outcome {
     }
     let asked = discovery::ask(cx, 1).await;
     let mut all = match asked {
-        Ok(()) => mapping::discover(cx).await?.preferred(),
+        Ok(()) => discovery::discover(cx).await?.preferred(),
         Err(_) => Vec::new(),
     };
     let wants_group = cx.flags.given("api-group");

@@ -80,7 +80,7 @@ async fn resolve(cx: &Cx, path: &str) -> Outcome<(Res, Vec<String>)> {
         };
         let Some(mut found) = found else { continue };
         if !version.is_empty() && found.api_version() != version {
-            let all = mapping::discover(cx).await?;
+            let all = discovery::discover(cx).await?;
             match all
                 .iter()
                 .find(|r| r.plural == found.plural && r.api_version() == version)
