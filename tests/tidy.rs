@@ -12,8 +12,8 @@ use std::{env, fs};
 
 use toml::{Table, Value};
 
-/// Which crates a crate may use, by their folders in `src/`. `base/testkit` is for tests
-/// alone: any crate may use it there.
+/// Which crates a crate may use, by their folders in `src/`. The tests of any crate may also use
+/// `base/net` and `base/testkit`.
 const ARROWS: &[(&str, &[&str])] = &[
     ("base/go", &[]),
     ("base/net", &["base/go"]),
@@ -504,7 +504,8 @@ fn crates_use_only_what_their_arrows_allow() {
                 let Some(used) = folders.get(&name) else {
                     continue;
                 };
-                let for_tests = section == "dev-dependencies" && used == "base/testkit";
+                let for_tests = section == "dev-dependencies"
+                    && ["base/net", "base/testkit"].contains(&used.as_str());
                 if !allowed.contains(&used.as_str()) && !for_tests {
                     found.push(format!(
                         "src/{user}/Cargo.toml: [{section}] {user} must not use {used}"

@@ -3,9 +3,9 @@
 use std::future::Future;
 use std::time::Duration;
 
+use net::http::{Connection, Keepalive};
 use serde_json::json;
 use tonic::metadata::MetadataValue;
-use tonic::transport::Channel;
 use tonic::{Request, Status, Streaming};
 use wire::healthpb::{
     HealthCheckRequest, HealthCheckResponse, health_check_response::ServingStatus,
@@ -29,9 +29,10 @@ fn block<T>(future: impl Future<Output = T>) -> T {
     runtime.expect("a runtime").block_on(future)
 }
 
-async fn client(cluster: &Cluster, at: usize) -> HealthClient<Channel> {
+async fn client(cluster: &Cluster, at: usize) -> HealthClient<Connection> {
     let url = cluster.client_url(at);
-    let channel = Channel::from_shared(url).expect("a URL").connect().await;
+    let dialer = net::Dialer::tcp(url.trim_start_matches("http://"), None);
+    let channel = Connection::open(&dialer, Keepalive::default()).await;
     HealthClient::new(channel.expect("a member that listens"))
 }
 
@@ -70,7 +71,7 @@ async fn next(stream: &mut Statuses) -> String {
 }
 
 async fn watch(
-    client: &mut HealthClient<Channel>,
+    client: &mut HealthClient<Connection>,
     service: &str,
     needs_leader: bool,
 ) -> Result<Statuses, String> {

@@ -25,6 +25,8 @@ fn main() -> Result<(), Box<dyn Error>> {
     let descriptors = protox::compile(&paths, [root])?;
     tonic_prost_build::configure()
         .bytes(".")
+        // Connections come from `base/net`.
+        .build_transport(false)
         // Prost would call the acronym `Id` and the like; the default is what we want.
         .compile_fds(descriptors)?;
     Ok(())

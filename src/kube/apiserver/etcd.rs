@@ -137,11 +137,7 @@ impl Etcd {
                 tls: config.as_ref().map(|config| config.current()),
                 ..dialer.clone()
             };
-            let keepalive = Keepalive {
-                interval: Duration::from_secs(30),
-                timeout: Duration::from_secs(10),
-            };
-            let channel = Channel::new(Box::new(dialer), keepalive);
+            let channel = Channel::new(Box::new(dialer), Keepalive::default());
             targets.push(Target { address, channel });
         }
         if targets.is_empty() {

@@ -28,6 +28,16 @@ pub struct Keepalive {
     pub timeout: Duration,
 }
 
+impl Default for Keepalive {
+    /// What the API server uses for etcd.
+    fn default() -> Self {
+        Self {
+            interval: Duration::from_secs(30),
+            timeout: Duration::from_secs(10),
+        }
+    }
+}
+
 /// One HTTP/2 connection; clones share it.
 #[derive(Clone)]
 pub struct Connection {
@@ -139,7 +149,10 @@ impl Connection {
 /// An HTTP/2 connection that is opened on demand, and again after it breaks. Clones share it.
 /// Requests are never repeated.
 #[derive(Clone)]
-pub struct Channel(Arc<Shared>);
+pub struct Channel {
+    shared: Arc<Shared>,
+    timeout: Option<Duration>,
+}
 
 struct Shared {
     dialer: Box<dyn Fn() -> Dialer + Send + Sync>,
@@ -152,29 +165,45 @@ struct Shared {
 impl Channel {
     /// `dialer` is called for each connection, so it can pick up renewed certificates.
     pub fn new(dialer: Box<dyn Fn() -> Dialer + Send + Sync>, keepalive: Keepalive) -> Self {
-        Self(Arc::new(Shared {
+        let shared = Arc::new(Shared {
             dialer,
             keepalive,
             connecting: tokio::sync::Mutex::default(),
             latest: Mutex::default(),
-        }))
+        });
+        Self {
+            shared,
+            timeout: None,
+        }
+    }
+
+    /// See [`Connection::with_timeout`].
+    pub fn with_timeout(self, timeout: Duration) -> Self {
+        Self {
+            timeout: Some(timeout),
+            ..self
+        }
     }
 
     /// Sends a request, connecting first if necessary.
     pub fn send(&self, request: Request<Body>) -> ResponseFuture {
         let channel = self.clone();
-        Box::pin(async move { channel.connection().await?.send(request).await })
+        Box::pin(async move {
+            let mut connection = channel.connection().await?;
+            connection.timeout = channel.timeout;
+            connection.send(request).await
+        })
     }
 
     /// Makes the next request use a new connection. Requests in flight continue.
     pub fn reset(&self) {
-        *self.0.latest.lock() = None;
+        *self.shared.latest.lock() = None;
     }
 
     /// Why there is no connection, as grpc-go reports it. `None` while there is one, and
     /// before the first attempt.
     pub fn grpc_error(&self) -> Option<String> {
-        match &self.0.latest.lock().as_ref()?.0 {
+        match &self.shared.latest.lock().as_ref()?.0 {
             Err(error) => Some(error.grpc()),
             Ok(connection) if connection.is_closed() => {
                 let (Failure::Read(why) | Failure::Write(why)) = connection.preface.failure();
@@ -187,15 +216,15 @@ impl Channel {
 
     async fn connection(&self) -> Result<Connection> {
         let requested = Instant::now();
-        let _turn = self.0.connecting.lock().await;
-        match &*self.0.latest.lock() {
+        let _turn = self.shared.connecting.lock().await;
+        match &*self.shared.latest.lock() {
             Some((Ok(connection), _)) if !connection.is_closed() => return Ok(connection.clone()),
             // Requests that waited for an attempt share its failure.
             Some((Err(error), failed)) if *failed > requested => return Err(error.clone()),
             _ => {}
         }
-        let attempt = Connection::open(&(self.0.dialer)(), self.0.keepalive).await;
-        *self.0.latest.lock() = Some((attempt.clone(), Instant::now()));
+        let attempt = Connection::open(&(self.shared.dialer)(), self.shared.keepalive).await;
+        *self.shared.latest.lock() = Some((attempt.clone(), Instant::now()));
         attempt
     }
 }

@@ -67,12 +67,7 @@ async fn a_channel_reports_a_failure_and_reconnects() {
         let handler: Handler = Arc::new(|_| Box::pin(async { Response::new("ok".into()) }));
         Server::default().listen(listener, None, handler).await;
     });
-    let minute = Duration::from_secs(60);
-    let keepalive = Keepalive {
-        interval: minute,
-        timeout: minute,
-    };
-    let channel = Channel::new(Box::new(move || dialer.clone()), keepalive);
+    let channel = Channel::new(Box::new(move || dialer.clone()), Keepalive::default());
     let (first, second) = tokio::join!(channel.send(request("GET")), channel.send(request("GET")));
     assert!(first.is_err() && second.is_err(), "both share one attempt");
     assert_eq!(
@@ -81,4 +76,16 @@ async fn a_channel_reports_a_failure_and_reconnects() {
     );
     assert_eq!(text(channel.send(request("GET")).await).await, "ok");
     assert_eq!(channel.grpc_error(), None);
+}
+
+#[tokio::test]
+async fn a_request_without_a_response_times_out() {
+    let (listener, dialer) = listener().await;
+    let silent: Handler = Arc::new(|_| Box::pin(std::future::pending()));
+    tokio::spawn(Server::default().listen(listener, None, silent));
+    let channel = Channel::new(Box::new(move || dialer.clone()), Keepalive::default());
+    let response = channel
+        .with_timeout(Duration::from_millis(10))
+        .send(request("GET"));
+    assert_eq!(text(response.await).await, "context deadline exceeded");
 }

@@ -73,11 +73,7 @@ impl Etcd {
 
     async fn connect(config: &ClientConfig, address: Ipv4Addr) -> Result<Connection, String> {
         let dialer = tls::dialer(config, address, 2379);
-        let keepalive = Keepalive {
-            interval: 2 * TIMEOUT,
-            timeout: TIMEOUT,
-        };
-        match Connection::open(&dialer, keepalive).await {
+        match Connection::open(&dialer, Keepalive::default()).await {
             Ok(connection) => Ok(connection.with_timeout(TIMEOUT)),
             Err(error) => Err(tls::explain(&dialer, &error)),
         }

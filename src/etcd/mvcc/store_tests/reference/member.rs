@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use tonic::transport::Channel;
+use net::http::{Connection, Keepalive};
 use wire::etcdserverpb::kv_client::KvClient;
 use wire::etcdserverpb::lease_client::LeaseClient;
 use wire::etcdserverpb::maintenance_client::MaintenanceClient;
@@ -63,8 +63,8 @@ impl Reference {
     pub async fn connect(&mut self) -> Clients {
         let deadline = Instant::now() + Duration::from_secs(30);
         loop {
-            let endpoint = Channel::from_shared(self.client.clone()).unwrap();
-            if let Ok(channel) = endpoint.connect().await {
+            let dialer = net::Dialer::tcp(self.client.trim_start_matches("http://"), None);
+            if let Ok(channel) = Connection::open(&dialer, Keepalive::default()).await {
                 let mut clients = Clients {
                     kv: KvClient::new(channel.clone()),
                     lease: LeaseClient::new(channel.clone()),
@@ -99,10 +99,10 @@ impl Drop for Reference {
 }
 
 pub struct Clients {
-    pub kv: KvClient<Channel>,
-    pub lease: LeaseClient<Channel>,
-    pub maintenance: MaintenanceClient<Channel>,
-    pub watch: WatchClient<Channel>,
+    pub kv: KvClient<Connection>,
+    pub lease: LeaseClient<Connection>,
+    pub maintenance: MaintenanceClient<Connection>,
+    pub watch: WatchClient<Connection>,
 }
 
 impl Clients {

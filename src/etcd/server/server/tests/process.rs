@@ -8,7 +8,8 @@ use std::{
 };
 
 use bytes::Bytes;
-use tonic::{Status, transport::Channel};
+use net::http::{Channel, Keepalive};
+use tonic::Status;
 use wire::etcdserverpb::{
     self as pb, cluster_client::ClusterClient, kv_client::KvClient, lease_client::LeaseClient,
     maintenance_client::MaintenanceClient,
@@ -163,11 +164,10 @@ pub(crate) struct Client(Channel);
 
 impl Client {
     pub(crate) fn new(port: u16) -> Self {
-        let endpoint = Channel::from_shared(format!("http://127.0.0.1:{port}")).unwrap();
-        let endpoint = endpoint
-            .connect_timeout(Duration::from_millis(500))
-            .timeout(Duration::from_secs(3));
-        Self(endpoint.connect_lazy())
+        let mut dialer = net::Dialer::tcp(&format!("127.0.0.1:{port}"), None);
+        dialer.timeout = Duration::from_secs(3);
+        let channel = Channel::new(Box::new(move || dialer.clone()), Keepalive::default());
+        Self(channel.with_timeout(Duration::from_secs(3)))
     }
 
     pub(crate) fn kv(&self) -> KvClient<Channel> {
