@@ -87,9 +87,21 @@ impl Queue {
 /// Works a queue off with `workers` tasks.
 pub fn work<F, Fut>(name: &'static str, queue: &Arc<Queue>, workers: usize, sync: F)
 where
-    F: Fn(String) -> Fut + Clone + Send + Sync + 'static,
-    Fut: Future<Output = crate::Result<()>> + Send,
+    F: Fn(String) -> Fut + Send + Sync + 'static,
+    Fut: Future<Output = crate::Result<()>> + Send + 'static,
 {
+    spawn_workers(
+        name,
+        queue,
+        workers,
+        Arc::new(move |key| Box::pin(sync(key))),
+    );
+}
+
+type SyncFn = Arc<dyn Fn(String) -> net::BoxFuture<'static, crate::Result<()>> + Send + Sync>;
+
+/// Not generic, so that tokio's task code is compiled once for all controllers.
+fn spawn_workers(name: &'static str, queue: &Arc<Queue>, workers: usize, sync: SyncFn) {
     for _ in 0..workers {
         let (queue, sync) = (Arc::clone(queue), sync.clone());
         tokio::spawn(async move {

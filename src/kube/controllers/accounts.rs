@@ -12,7 +12,7 @@ use super::Shared;
 const ROOT_CA: &str = "kube-root-ca.crt";
 
 /// Starts both controllers; without a root certificate only the first.
-pub fn start(shared: &Arc<Shared>, root_ca: Option<String>) {
+pub fn start(shared: &Arc<Shared>) {
     let queue = Queue::new();
     let wake = Arc::clone(&queue);
     shared
@@ -34,10 +34,9 @@ pub fn start(shared: &Arc<Shared>, root_ca: Option<String>) {
         });
     }
     let shared = Arc::clone(shared);
-    let root_ca = Arc::new(root_ca);
     work("serviceaccount", &queue, 2, move |namespace| {
-        let (shared, root_ca) = (Arc::clone(&shared), Arc::clone(&root_ca));
-        async move { sync(&shared, &namespace, root_ca.as_deref()).await }
+        let shared = Arc::clone(&shared);
+        async move { sync(&shared, &namespace, shared.settings.root_ca.as_deref()).await }
     });
 }
 

@@ -3,9 +3,9 @@
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
-use kube_api::object::{self, text};
+use kube_api::object::text;
 use kube_api::resources;
-use kube_client::{Queue, Result, work};
+use kube_client::Result;
 use serde_json::json;
 
 use super::Shared;
@@ -49,21 +49,14 @@ impl Range {
 }
 
 /// Starts the controller.
-pub fn start(shared: &Arc<Shared>, range: Range) {
-    let queue = Queue::new();
-    let nodes = shared.store(&resources::NODES);
-    let wake = Arc::clone(&queue);
-    nodes.on_change(move |_, new| {
-        if let Some(node) = new.filter(|n| text(n, "spec.podCIDR").is_empty()) {
-            wake.add(object::name(node));
-        }
-    });
-    let shared = Arc::clone(shared);
-    // One at a time, so that no range is given twice.
-    work("node-ipam", &queue, 1, move |name| {
-        let shared = Arc::clone(&shared);
-        async move { assign(&shared, range, &name).await }
-    });
+pub fn start(shared: &Arc<Shared>) {
+    let Some(range) = shared.settings.pod_range else {
+        return;
+    };
+    let unassigned = |node: &serde_json::Value| text(node, "spec.podCIDR").is_empty();
+    let sync =
+        move |shared: Arc<Shared>, name: String| async move { assign(&shared, range, &name).await };
+    shared.reconcile("node-ipam", &resources::NODES, unassigned, sync);
 }
 
 async fn assign(shared: &Shared, range: Range, name: &str) -> Result<()> {

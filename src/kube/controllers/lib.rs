@@ -12,7 +12,7 @@ use std::sync::Arc;
 use kube_api::flags::{Flags, Kind, Table};
 use kube_api::object::{self, text};
 use kube_api::resources::Resource;
-use kube_client::{Client, Recorder, Store};
+use kube_client::{Client, Queue, Recorder, Store};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::sync::watch;
@@ -34,6 +34,28 @@ mod rollout;
 mod signer;
 mod template;
 mod volumes;
+
+/// Registers a controller's handlers and starts its workers, before any informer runs.
+type Start = fn(&Arc<Shared>);
+
+/// All controllers, by their names in `--controllers` without the suffix `-controller`.
+const CONTROLLERS: &[(&str, Start)] = &[
+    ("certificatesigningrequest-signing", signer::start),
+    ("clusterrole-aggregation", aggregation::start),
+    ("daemonset", daemonset::start),
+    ("deployment", deployment::start),
+    ("disruption", disruption::start),
+    ("endpoints", endpoints::start),
+    ("garbage-collector", garbage::start),
+    ("namespace", namespace::start),
+    ("node-ipam", cidr::start),
+    ("node-lifecycle", node::start),
+    ("persistentvolume-binder", volumes::start),
+    ("persistentvolume-protection", protection::start_volumes),
+    ("persistentvolumeclaim-protection", protection::start_claims),
+    ("replicaset", replicaset::start),
+    ("serviceaccount", accounts::start),
+];
 
 /// The flags of kube-controller-manager that kubeadm's manifest uses.
 const FLAGS: Table = Table {
@@ -105,12 +127,33 @@ const FLAGS: Table = Table {
 struct Shared {
     client: Client,
     events: Recorder,
+    settings: Settings,
     stores: Mutex<Vec<Arc<Store>>>,
     /// Set once all controllers have added their handlers; informers wait for it.
     started: watch::Sender<bool>,
 }
 
 impl Shared {
+    /// Runs a controller that watches one kind. `sync` gets the key of each new or changed
+    /// object for which `needs_work` holds, one at a time, and is retried if it fails.
+    fn reconcile<F>(
+        self: &Arc<Self>,
+        name: &'static str,
+        kind: &Arc<Resource>,
+        needs_work: fn(&Value) -> bool,
+        sync: impl Fn(Arc<Self>, String) -> F + Send + Sync + 'static,
+    ) where
+        F: Future<Output = kube_client::Result<()>> + Send + 'static,
+    {
+        let (queue, shared) = (Queue::new(), Arc::clone(self));
+        kube_client::work(name, &queue, 1, move |key| sync(Arc::clone(&shared), key));
+        self.store(kind).on_change(move |_, new| {
+            if let Some(object) = new.filter(|object| needs_work(object)) {
+                queue.add(object::key(object));
+            }
+        });
+    }
+
     /// The shared informer of a kind, created on first use. It is empty until [`Store::synced`]
     /// returns.
     fn store(&self, resource: &Arc<Resource>) -> Arc<Store> {
@@ -202,57 +245,18 @@ async fn manage(flags: Flags) -> Result<(), String> {
     let shared = Arc::new(Shared {
         events: Recorder::start(client.clone(), "controllermanager"),
         client,
+        settings,
         stores: Mutex::default(),
         started: watch::Sender::new(false),
     });
-    start(&shared, settings);
+    for (name, start) in CONTROLLERS {
+        if shared.settings.on(&format!("{name}-controller")) {
+            start(&shared);
+        }
+    }
     shared.started.send_replace(true);
     component::terminated().await;
     Ok(())
-}
-
-/// Starts a controller that needs no settings.
-type Start = fn(&Arc<Shared>);
-
-/// Starts every controller that is on, before the first object comes.
-fn start(shared: &Arc<Shared>, settings: Settings) {
-    let plain: [(&str, Start); 11] = [
-        ("deployment-controller", deployment::start),
-        ("replicaset-controller", replicaset::start),
-        ("daemonset-controller", daemonset::start),
-        ("endpoints-controller", endpoints::start),
-        ("namespace-controller", namespace::start),
-        ("garbage-collector-controller", garbage::start),
-        ("disruption-controller", disruption::start),
-        ("persistentvolume-binder-controller", volumes::start),
-        (
-            "persistentvolumeclaim-protection-controller",
-            protection::start_claims,
-        ),
-        (
-            "persistentvolume-protection-controller",
-            protection::start_volumes,
-        ),
-        ("clusterrole-aggregation-controller", aggregation::start),
-    ];
-    for (name, start) in plain {
-        if settings.on(name) {
-            start(shared);
-        }
-    }
-    if settings.on("node-lifecycle-controller") {
-        node::start(shared, settings.node_grace_ms);
-    }
-    let signs = settings.on("certificatesigningrequest-signing-controller");
-    if settings.on("serviceaccount-controller") {
-        accounts::start(shared, settings.root_ca);
-    }
-    if let Some(authority) = settings.signing.filter(|_| signs) {
-        signer::start(shared, authority);
-    }
-    if let Some(range) = settings.pod_range {
-        cidr::start(shared, range);
-    }
 }
 
 /// Who signs certificates; nobody, as in the reference, without both files. Files that can't

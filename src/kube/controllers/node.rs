@@ -38,7 +38,8 @@ struct Controller {
 }
 
 /// Starts the controller; a node silent for `grace_ms` is unknown.
-pub fn start(shared: &Arc<Shared>, grace_ms: u64) {
+pub fn start(shared: &Arc<Shared>) {
+    let grace_ms = shared.settings.node_grace_ms;
     let controller = Arc::new(Controller {
         shared: Arc::clone(shared),
         events: shared.events.of("node-controller"),

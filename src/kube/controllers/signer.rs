@@ -9,7 +9,7 @@ use kube_api::certificate::Validity;
 use kube_api::object::{self, int, list, set, text};
 use kube_api::resources;
 use kube_api::signing::{self, Request};
-use kube_client::{Error, Queue, Result, work};
+use kube_client::{Error, Result};
 use serde_json::{Value, json};
 
 use super::Shared;
@@ -30,21 +30,13 @@ const BACKDATE: i64 = 5 * 60;
 const SHORT: i64 = 8 * 3600;
 
 /// Starts the controller.
-pub fn start(shared: &Arc<Shared>, authority: Authority) {
-    let queue = Queue::new();
-    let wake = Arc::clone(&queue);
-    shared
-        .store(&resources::CERTIFICATE_SIGNING_REQUESTS)
-        .on_change(move |_, new| {
-            if let Some(request) = new.filter(|r| waits(r)) {
-                wake.add(object::name(request));
-            }
-        });
-    let (shared, authority) = (Arc::clone(shared), Arc::new(authority));
-    work("certificate", &queue, 1, move |name| {
-        let (shared, authority) = (Arc::clone(&shared), Arc::clone(&authority));
-        async move { sync(&shared, &authority, &name).await }
-    });
+pub fn start(shared: &Arc<Shared>) {
+    shared.reconcile(
+        "certificate",
+        &resources::CERTIFICATE_SIGNING_REQUESTS,
+        waits,
+        sync,
+    );
 }
 
 /// Whether a request is approved, and neither issued nor failed.
@@ -55,9 +47,12 @@ fn waits(request: &Value) -> bool {
         && text(request, "status.certificate").is_empty()
 }
 
-async fn sync(shared: &Shared, authority: &Authority, name: &str) -> Result<()> {
+async fn sync(shared: Arc<Shared>, name: String) -> Result<()> {
+    let Some(authority) = &shared.settings.signing else {
+        return Ok(());
+    };
     let store = shared.store(&resources::CERTIFICATE_SIGNING_REQUESTS);
-    let Some(current) = store.get(name).filter(|r| waits(r)) else {
+    let Some(current) = store.get(&name).filter(|r| waits(r)) else {
         return Ok(());
     };
     let Some(answered) = answer(authority, &current)? else {
