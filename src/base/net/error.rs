@@ -50,8 +50,8 @@ impl Error {
             ErrorKind::Transfer | ErrorKind::TooLarge => return self.to_string(),
         };
         format!(
-            "connection error: desc = {:?}",
-            [step, &self.message].join(": ")
+            "connection error: desc = {}",
+            go::quote(&format!("{step}: {self}"))
         )
     }
 }

@@ -92,8 +92,8 @@ impl Client {
                 .unwrap_or_else(|_| Err(self.give_up()))
                 .map_err(|cause| {
                     let (first, rest) = method.as_str().split_at(1);
-                    let url = self.url() + path;
-                    let request = format!("{first}{} {url:?}", rest.to_lowercase());
+                    let url = go::quote(&(self.url() + path));
+                    let request = format!("{first}{} {url}", rest.to_lowercase());
                     Error::NoResponse { request, cause }
                 })?;
             self.report_warnings(response.headers());

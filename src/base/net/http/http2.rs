@@ -207,8 +207,8 @@ impl Channel {
             Err(error) => Some(error.grpc()),
             Ok(connection) if connection.is_closed() => {
                 let (Failure::Read(why) | Failure::Write(why)) = connection.preface.failure();
-                let description = format!("error reading from server: {why}");
-                Some(format!("connection error: desc = {description:?}"))
+                let description = go::quote(&format!("error reading from server: {why}"));
+                Some(format!("connection error: desc = {description}"))
             }
             Ok(_) => None,
         }
