@@ -1,4 +1,4 @@
-//! A range of Pod addresses for each node. (`pkg/controller/nodeipam`, 1.32.)
+//! Allocates a Pod CIDR to each node. (`pkg/controller/nodeipam`, 1.32.)
 
 use std::net::Ipv4Addr;
 use std::sync::Arc;

@@ -1,6 +1,5 @@
-//! The controllers: each brings a part of the world to what its objects say. They
-//! work from local copies of the API and are driven by changes, never by a clock
-//! alone.
+//! The controllers, which reconcile the cluster's actual state with the desired state. They work
+//! from informer caches and are driven by changes, never by timers alone.
 
 #![forbid(unsafe_code)]
 
@@ -123,7 +122,7 @@ const FLAGS: Table = Table {
     beyond: include_str!("flags.txt"),
 };
 
-/// What every controller works with.
+/// State shared by all controllers.
 struct Shared {
     client: Client,
     events: Recorder,
@@ -174,14 +173,14 @@ impl Shared {
     }
 }
 
-/// The applet `kube-controller-manager`.
+/// Runs `kube-controller-manager`.
 pub fn run(args: Vec<OsString>) -> ExitCode {
     component::run("kube-controller-manager", args, FLAGS, |flags| {
         Box::pin(manage(flags))
     })
 }
 
-/// What the flags say beside whom to ask.
+/// The controllers' settings from the flags.
 struct Settings {
     /// What `--controllers` lists; empty means all.
     listed: Vec<String>,
@@ -192,7 +191,7 @@ struct Settings {
 }
 
 impl Settings {
-    /// Flags that don't fit and files that can't be read end the program.
+    /// Fails on inconsistent flags or unreadable files.
     fn read(flags: &Flags) -> Result<Self, String> {
         let root_ca = match flags.get("root-ca-file") {
             Some(path) => Some(
@@ -259,8 +258,8 @@ async fn manage(flags: Flags) -> Result<(), String> {
     Ok(())
 }
 
-/// Who signs certificates; nobody, as in the reference, without both files. Files that can't
-/// be read end the program, as there.
+/// The signing CA; `None` unless both files are given. Unreadable files are fatal, as in
+/// Kubernetes.
 fn signing(flags: &Flags) -> Result<Option<signer::Authority>, String> {
     const YEAR_IN_MS: u64 = 365 * 24 * 3600 * 1000;
     let most = flags.duration_ms("cluster-signing-duration", YEAR_IN_MS);
@@ -293,12 +292,12 @@ fn owned_by(object: &Value, uid: &str) -> bool {
     object::controller_of(object).is_some_and(|owner| text(owner, "uid") == uid)
 }
 
-/// Whether a Pod counts: neither finished nor being deleted.
+/// Whether a Pod is active: neither finished nor being deleted.
 fn active(pod: &Value) -> bool {
     !matches!(text(pod, "status.phase"), "Succeeded" | "Failed") && !object::deleting(pod)
 }
 
-/// Whether a Pod is ready for at least `seconds`; if not yet, how many are left.
+/// Whether a Pod has been ready for at least `seconds`; if not yet, how many are left.
 fn available(pod: &Value, seconds: i64, now: i64) -> Result<(), Option<i64>> {
     let ready = object::condition(pod, "Ready").filter(|c| text(c, "status") == "True");
     let Some(ready) = ready else {

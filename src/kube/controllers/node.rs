@@ -1,4 +1,4 @@
-//! Nodes: silence is noticed, conditions become taints, Pods leave.
+//! Node lifecycle: detects missed heartbeats, turns conditions into taints and evicts Pods.
 //! (`pkg/controller/nodelifecycle`, `tainteviction`, 1.32.)
 
 use std::collections::HashMap;
@@ -19,7 +19,7 @@ const NOT_READY: &str = "node.kubernetes.io/not-ready";
 const UNREACHABLE: &str = "node.kubernetes.io/unreachable";
 const UNSCHEDULABLE: &str = "node.kubernetes.io/unschedulable";
 
-/// When a node was last heard of, by what it last wrote.
+/// A node's last heartbeat and when it was seen.
 struct Heard {
     mark: String,
     at: Instant,
@@ -37,7 +37,7 @@ struct Controller {
     grace: Duration,
 }
 
-/// Starts the controller; a node silent for `grace_ms` is unknown.
+/// Starts the controller. A node becomes Unknown after `grace_ms` without a heartbeat.
 pub fn start(shared: &Arc<Shared>) {
     let grace_ms = shared.settings.node_grace_ms;
     let controller = Arc::new(Controller {
@@ -59,7 +59,7 @@ pub fn start(shared: &Arc<Shared>) {
                     .map(|c| text(c, "lastHeartbeatTime").to_string())
                     .unwrap_or_default()
             };
-            // Our own verdict is not a sign of life.
+            // Our own status update isn't a heartbeat.
             let own =
                 condition(node, "Ready").is_some_and(|c| text(c, "reason") == "NodeStatusUnknown");
             if !own && old.is_none_or(|old| ready(old) != ready(node)) {
@@ -108,7 +108,7 @@ pub fn start(shared: &Arc<Shared>) {
 }
 
 impl Controller {
-    /// Notes a sign of life; true if the node had been silent too long before.
+    /// Records a heartbeat. Returns true if the node had been overdue.
     fn hear(&self, name: &str, mark: &str) -> bool {
         let mut heard = self.heard.lock();
         let now = Instant::now();
@@ -169,7 +169,7 @@ impl Controller {
         self.mark_pods(&node).await
     }
 
-    /// The node has not been heard of: its conditions are unknown now.
+    /// Sets an unresponsive node's conditions to Unknown.
     async fn lost(&self, node: &Value) -> Result<()> {
         let time = kube_api::time::rfc3339(now());
         let mut new = node.clone();
@@ -205,7 +205,7 @@ impl Controller {
         Ok(())
     }
 
-    /// The taints that condition and spec ask for.
+    /// Syncs a node's taints with its conditions and spec.
     async fn taint(&self, node: &Value) -> Result<()> {
         let ready = condition(node, "Ready").map_or("", |c| text(c, "status"));
         let mut wanted: Vec<(&str, &str)> = match ready {
@@ -316,7 +316,7 @@ impl Controller {
         Ok(())
     }
 
-    /// A Pod that does not tolerate its node's NoExecute taints (any more) goes.
+    /// Evicts a Pod that doesn't, or no longer does, tolerate its node's NoExecute taints.
     async fn evict(&self, key: &str) -> Result<()> {
         let Some(pod) = self.pods.get(key) else {
             return Ok(());

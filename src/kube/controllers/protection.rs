@@ -1,6 +1,5 @@
-//! Claims that Pods use and volumes that claims use outlive their deletion: the finalizer that
-//! admission gives them goes when nobody uses them any more.
-//! (`pkg/controller/volume/pvcprotection` and `pvprotection`, 1.37.)
+//! Storage protection: removes the finalizer from a deleted claim or volume once it is no longer in
+//! use. (`pkg/controller/volume/pvcprotection` and `pvprotection`, 1.37.)
 
 use std::sync::Arc;
 
@@ -21,7 +20,7 @@ pub fn start_claims(shared: &Arc<Shared>) {
     let wake = Arc::clone(&queue);
     shared.store(&resources::PODS).on_change(move |old, new| {
         let replaced = old.map(object::uid) != new.map(object::uid);
-        // One on a node that goes on frees nothing.
+        // A scheduled Pod that still exists releases no claims.
         let gone = old.filter(|_| replaced);
         let idle = new.filter(|pod| text(pod, "spec.nodeName").is_empty());
         for pod in gone.into_iter().chain(idle) {
@@ -70,15 +69,14 @@ fn claims(pod: &Value) -> impl Iterator<Item = String> {
         if !named.is_empty() {
             Some(named.to_owned())
         } else {
-            // A volume that lives as long as its Pod has a claim of its own.
+            // An ephemeral volume has its own claim.
             let own = volume.get("ephemeral").is_some();
             own.then(|| format!("{}-{}", object::name(pod), text(volume, "name")))
         }
     })
 }
 
-/// Takes the finalizer from what is to go and nobody uses; gives it to what has none, from
-/// before there was protection.
+/// Removes the finalizer from a deleted, unused object, and adds it to older objects that lack it.
 async fn sync(shared: &Shared, kind: &Arc<Resource>, finalizer: &str, key: &str) -> Result<()> {
     let store = shared.store(kind);
     let Some(current) = store.get(key) else {

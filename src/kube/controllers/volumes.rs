@@ -1,5 +1,5 @@
-//! Volumes and claims find each other. (`pkg/controller/volume/persistentvolume`, 1.32,
-//! as far as volumes go that somebody made by hand; nobody makes any for a claim.)
+//! Binds claims to PersistentVolumes (`pkg/controller/volume/persistentvolume`, 1.32). There is no
+//! dynamic provisioning.
 
 use std::cmp::Ordering;
 use std::collections::HashSet;
@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 
 use super::Shared;
 
-/// All is looked at together: a volume that becomes free may be any claim's.
+/// A single queue key, because a freed volume could match any claim.
 const ALL: &str = "all";
 
 /// Starts the controller.
@@ -31,7 +31,7 @@ pub fn start(shared: &Arc<Shared>) {
     }
     let wake = Arc::clone(&queue);
     shared.store(&resources::PODS).on_change(move |old, new| {
-        // A Pod that has its node may be what a claim waits for.
+        // A claim may be waiting for this Pod to be scheduled.
         let placed =
             |pod: Option<&Value>| pod.is_some_and(|p| !text(p, "spec.nodeName").is_empty());
         if placed(new) && !placed(old) {
@@ -45,7 +45,7 @@ pub fn start(shared: &Arc<Shared>) {
     });
 }
 
-/// Which claims were told why they wait, by UID and reason.
+/// The events already recorded for pending claims, by UID and reason.
 type Told = Mutex<HashSet<(String, &'static str)>>;
 
 async fn sync(shared: &Shared, told: &Told) -> Result<()> {
@@ -69,7 +69,7 @@ async fn sync(shared: &Shared, told: &Told) -> Result<()> {
             continue;
         }
         match best(claim, &volumes.all()) {
-            // One that is refused keeps nobody else waiting.
+            // One failure must not hold up the other claims.
             Some(volume) => refused = refused.and(bind(shared, &volume, claim).await),
             None if text(claim, "spec.storageClassName").is_empty() => {
                 let message =
@@ -97,7 +97,7 @@ async fn sync(shared: &Shared, told: &Told) -> Result<()> {
     refused
 }
 
-/// Why a claim waits whose class binds for Pods only: none that uses it has a node yet.
+/// The event for a `WaitForFirstConsumer` claim that has no scheduled Pod yet.
 fn waits_for_a_pod(shared: &Shared, claim: &Value) -> Option<(&'static str, &'static str)> {
     let class = shared
         .store(&resources::STORAGE_CLASSES)
@@ -117,7 +117,7 @@ fn waits_for_a_pod(shared: &Shared, claim: &Value) -> Option<(&'static str, &'st
     ))
 }
 
-/// Says once in an event why a claim waits.
+/// Records why a claim is pending, once per reason.
 fn tell(shared: &Shared, told: &Told, claim: &Value, reason: &'static str, message: &str) {
     if told.lock().insert((object::uid(claim).to_owned(), reason)) {
         let claims = shared.store(&resources::PERSISTENT_VOLUME_CLAIMS);
@@ -129,7 +129,7 @@ fn tell(shared: &Shared, told: &Told, claim: &Value, reason: &'static str, messa
     }
 }
 
-/// What becomes of a volume by whose it is.
+/// A volume's phase, derived from its claim.
 fn phase(volume: &Value, claim: impl Fn(&str) -> Option<Arc<Value>>) -> &'static str {
     let owner = at(volume, "spec.claimRef");
     if !owner.is_object() || text(owner, "uid").is_empty() {
@@ -142,7 +142,7 @@ fn phase(volume: &Value, claim: impl Fn(&str) -> Option<Arc<Value>>) -> &'static
     }
 }
 
-/// The smallest volume that the claim may have; one that is reserved for it goes first.
+/// The smallest matching volume, preferring one that is reserved for the claim.
 fn best(claim: &Value, volumes: &[Arc<Value>]) -> Option<Arc<Value>> {
     let rank = |volume: &Value| {
         let reserved = at(volume, "spec.claimRef").is_object();
@@ -185,7 +185,7 @@ fn fits(claim: &Value, volume: &Value) -> bool {
             || LabelSelector::from_object(selector).matches(at(volume, "metadata.labels")))
 }
 
-/// Writes each other's names into both, the volume's first: it is what others may want.
+/// Binds a volume and a claim. The volume is written first, since other claims may compete for it.
 async fn bind(shared: &Shared, volume: &Value, claim: &Value) -> Result<()> {
     let (volumes, claims) = (
         shared.store(&resources::PERSISTENT_VOLUMES),
