@@ -484,6 +484,7 @@ fn life_of_a_deployment(version: &str) {
                 "get",
                 "ep",
                 "shop",
+                "--ignore-not-found",
                 "-o",
                 "jsonpath={.subsets[0].addresses[0].ip}",
             ],
