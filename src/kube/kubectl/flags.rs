@@ -33,6 +33,11 @@ impl Flags {
         self.set.changed(name)
     }
 
+    /// Whether `-f` names any file. `-f ""` names none.
+    pub fn has_files(&self) -> bool {
+        self.has("filename") && !self.list("filename").is_empty()
+    }
+
     /// Whether the flag is the command's own rather than a global one.
     pub fn is_own(&self, name: &str) -> bool {
         self.set.is_own(name)

@@ -383,8 +383,8 @@ pub struct Wanted {
 /// # Errors
 /// The command line doesn't specify any objects.
 pub async fn resolve(cx: &Cx, args: &[String], wanted: Wanted) -> Outcome<(Vec<Item>, Vec<Error>)> {
-    let from_file = cx.flags.has("filename") && cx.flags.given("filename")
-        || cx.flags.has("kustomize") && cx.flags.given("kustomize");
+    let from_file =
+        cx.flags.has_files() || cx.flags.has("kustomize") && cx.flags.given("kustomize");
     // The selector of `expose` is the new Service's.
     let selects = |flag: &str| cx.flags.has(flag) && !cx.text(flag).is_empty();
     let selector = cx.command != "expose" && (selects("selector") || selects("field-selector"));

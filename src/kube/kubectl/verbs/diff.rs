@@ -37,7 +37,7 @@ pub static DIFF: Command = Command {
 /// # Errors
 /// The arguments are invalid, a request fails, or the diff program exits non-zero.
 pub async fn run(cx: &Cx) -> Outcome {
-    if !cx.flags.given("filename") && !cx.flags.given("kustomize") {
+    if !cx.flags.has_files() && !cx.flags.given("kustomize") {
         return fail("must specify one of -f and -k");
     }
     let live = tempfile::Builder::new().prefix("LIVE-").tempdir()?;

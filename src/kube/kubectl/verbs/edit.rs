@@ -63,7 +63,7 @@ async fn run(cx: &Cx) -> Outcome {
 pub async fn chosen(cx: &Cx) -> Outcome<Vec<Item>> {
     if let [kind] = cx.args()
         && !kind.contains('/')
-        && !cx.flags.given("filename")
+        && !cx.flags.has_files()
     {
         discovery::ensure(cx, 5).await?;
         return source::list(cx, &crate::mapping::by_name(cx, kind).await?, false).await;

@@ -49,7 +49,7 @@ const CLOSE: u8 = 255;
 /// # Errors
 /// The arguments are invalid, a request fails, or the command exits non-zero.
 async fn run(cx: &Cx) -> Outcome {
-    let from_file = cx.flags.given("filename");
+    let from_file = cx.flags.has_files();
     let (target, command) = match (cx.flags.dash, cx.args()) {
         (Some(0), command) if from_file => (None, command),
         (Some(1), [target, command @ ..]) => (Some(target), command),

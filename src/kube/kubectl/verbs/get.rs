@@ -136,7 +136,7 @@ async fn queries(cx: &Cx) -> Outcome<Vec<Query>> {
         namespace: item.namespace.clone(),
         name: item.name.clone(),
     };
-    if cx.flags.given("filename") || cx.flags.given("kustomize") {
+    if cx.flags.has_files() || cx.flags.given("kustomize") {
         if !cx.args().is_empty() {
             return fail(format!(
                 "when paths, URLs, or stdin is provided as resource input, you may not specify resource arguments as well: [{}]",

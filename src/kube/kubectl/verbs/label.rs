@@ -96,11 +96,10 @@ async fn run(cx: &Cx) -> Outcome {
             "cannot specify --local and --dry-run=server - did you mean --dry-run=client?",
         );
     }
-    if local && !cx.flags.given("filename") {
+    if local && !cx.flags.has_files() {
         return fail("one or more files must be specified as -f pod.yaml or --filename=pod.json");
     }
-    if !local && resources.is_empty() && !cx.flags.given("filename") && !cx.flags.given("kustomize")
-    {
+    if !local && resources.is_empty() && !cx.flags.has_files() && !cx.flags.given("kustomize") {
         return fail(
             "one or more resources must be specified as <resource> <name> or <resource>/<name>",
         );

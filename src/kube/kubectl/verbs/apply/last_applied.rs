@@ -142,7 +142,7 @@ async fn annotate(cx: &Cx, item: &Item, value: &Value, dry_run: DryRun) -> Outco
 async fn set(cx: &Cx) -> Outcome {
     let results = Results::new(cx)?;
     let dry_run = dry_run(cx)?;
-    if !cx.flags.given("filename") {
+    if !cx.flags.has_files() {
         return fail(source::NOTHING_NAMED);
     }
     let mut changes = Vec::new();

@@ -67,7 +67,7 @@ async fn run(cx: &Cx) -> Outcome {
     }
     let results = Results::new(cx)?;
     let dry_run = dry_run(cx)?;
-    if !cx.flags.given("filename") && !cx.flags.given("kustomize") {
+    if !cx.flags.has_files() && !cx.flags.given("kustomize") {
         return fail("must specify one of -f and -k");
     }
     let allowed = match cx.bool("prune") {

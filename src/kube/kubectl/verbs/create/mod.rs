@@ -219,7 +219,7 @@ async fn files(cx: &Cx) -> Outcome {
     if !cx.text("raw").is_empty() {
         return raw(cx).await;
     }
-    if !cx.flags.given("filename") && !cx.flags.given("kustomize") {
+    if !cx.flags.has_files() && !cx.flags.given("kustomize") {
         return fail("must specify one of -f and -k");
     }
     if !cx.args().is_empty() {

@@ -93,11 +93,13 @@ async fn deployment(cx: &Cx) -> Outcome {
         .iter()
         .map(|image| json!({"image": image, "name": container_name(image), "resources": {}}))
         .collect();
-    if !command.is_empty() {
-        containers[0]["command"] = json!(command);
-    }
-    if cx.flags.int("port") >= 0 {
-        containers[0]["ports"] = json!([{"containerPort": cx.flags.int("port")}]);
+    if let Some(first) = containers.first_mut() {
+        if !command.is_empty() {
+            first["command"] = json!(command);
+        }
+        if cx.flags.int("port") >= 0 {
+            first["ports"] = json!([{"containerPort": cx.flags.int("port")}]);
+        }
     }
     if cx.flags.int("replicas") < 0 {
         return fail(format!(

@@ -109,7 +109,7 @@ pub const REVISION: &str = "deployment.kubernetes.io/revision";
 
 /// The checks of the command line that all subcommands share.
 fn check_usage(cx: &Cx) -> Outcome {
-    if cx.args().is_empty() && !cx.flags.given("filename") {
+    if cx.args().is_empty() && !cx.flags.has_files() {
         return fail("required resource not specified");
     }
     Ok(())
