@@ -416,9 +416,10 @@ async fn serve(flags: Flags, kinds: Kinds, mut stop: BoxFuture<'static, ()>) -> 
         // Told to stop before it served anything.
         () = &mut stop => return Ok(()),
     }
-    let listener = TcpListener::bind(address)
-        .await
-        .map_err(|e| format!("failed to create listener: failed to listen on {address}: {e}"))?;
+    let listener = TcpListener::bind(address).await.map_err(|e| {
+        let why = format!("listen tcp {address}: bind: {}", go::errno(&e));
+        format!("failed to create listener: failed to listen on {address}: {why}")
+    })?;
     fill_caches(&app).await;
     tokio::spawn(Arc::clone(&app).drop_unused_caches());
     klog::info(&format!("Serving securely on {address}"));

@@ -127,8 +127,9 @@ fn tls_config(Chosen { cluster, user, .. }: &Chosen) -> Result<ClientConfig> {
     let trust = if cluster.get("insecure-skip-tls-verify") == Some(&Value::Bool(true)) {
         Trust::Any
     } else {
+        let has_data = authority.as_ref().is_some_and(|pem| !pem.is_empty());
         let roots = authority.map_or_else(Roots::system, |pem| Roots::from_pem(&pem));
-        if roots.is_empty() && roots.has_malformed() {
+        if has_data && roots.is_empty() {
             return fail("unable to load root certificates: unable to parse bytes as PEM block");
         }
         Trust::Roots(roots)
@@ -168,8 +169,12 @@ fn authorization(user: &Map<String, Value>) -> Result<Option<String>> {
         return Ok(Some(format!("Bearer {token}")));
     }
     if let Some(file) = field("tokenFile") {
-        let token = std::fs::read_to_string(file)
-            .map_err(|e| Error::Config(format!("failed to read token file {file:?}: {e}")))?;
+        let token = std::fs::read_to_string(file).map_err(|e| {
+            Error::Config(format!(
+                "failed to read token file {file:?}: open {file}: {}",
+                go::errno(&e)
+            ))
+        })?;
         return Ok(Some(format!("Bearer {}", token.trim())));
     }
     if let (Some(name), Some(password)) = (field("username"), field("password")) {

@@ -26,9 +26,10 @@ pub async fn serve(flags: &Flags, default_port: i64) -> Result<(), String> {
     let address: IpAddr = bind
         .parse()
         .map_err(|_| format!("--bind-address: \"{bind}\" is not an IP address"))?;
-    let listener = TcpListener::bind((address, port))
-        .await
-        .map_err(|e| format!("failed to create listener: listen tcp {address}:{port}: {e}"))?;
+    let listener = TcpListener::bind((address, port)).await.map_err(|e| {
+        let why = format!("listen tcp {address}:{port}: bind: {}", go::errno(&e));
+        format!("failed to create listener: failed to listen on {address}:{port}: {why}")
+    })?;
     let handler: Handler = Arc::new(|request| Box::pin(answer(request)));
     tokio::spawn(Server::default().listen(listener, Some(self_signed(address)?), handler));
     Ok(())

@@ -62,7 +62,13 @@ async fn serve(config: &Config, questions: &mpsc::UnboundedSender<Question>) -> 
     let tls = tls(&config.client_ca)?;
     let listener = TcpListener::bind((Ipv4Addr::UNSPECIFIED, config.port))
         .await
-        .map_err(|error| format!("listen tcp 0.0.0.0:{}: {error}", config.port))?;
+        .map_err(|error| {
+            format!(
+                "listen tcp 0.0.0.0:{}: bind: {}",
+                config.port,
+                go::errno(&error)
+            )
+        })?;
     let questions = questions.clone();
     let handler: Handler = Arc::new(move |request| {
         let questions = questions.clone();
