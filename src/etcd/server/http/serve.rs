@@ -250,7 +250,7 @@ impl Connections {
                 Ok(client) => client,
                 Err(error) => return tls.rejected(&remote.address, None, &error.to_string()),
             };
-            if let Some(address) = address.filter(|_| !tls.check.is_empty())
+            if !tls.check.is_empty()
                 && let Err(reason) = tls.check.check(&client.certificates, address).await
             {
                 return tls.rejected(&remote.address, client.server_name.as_deref(), &reason);

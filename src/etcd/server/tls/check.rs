@@ -60,20 +60,20 @@ impl PeerCheck {
         }
     }
 
-    /// Checks the client's chain, if it presented one.
+    /// Checks the client's chain, if it presented one. `remote` is `None` on a Unix socket.
     ///
     /// # Errors
     /// etcd's reason for rejecting the client.
     pub async fn check(
         &self,
         chain: &[CertificateDer<'_>],
-        remote: SocketAddr,
+        remote: Option<SocketAddr>,
     ) -> Result<(), String> {
         let Some(leaf) = chain.first() else {
             return Ok(());
         };
         self.check_leaf(leaf)?;
-        if self.san {
+        if let Some(remote) = remote.filter(|_| self.san) {
             check_san(&Names::of(leaf), remote.ip()).await?;
         }
         match &self.crl_file {
