@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use component::{hostname, now_micro};
 use kube_api::object::{self, text};
+use kube_api::resources;
 use kube_api::time::{rfc3339, rfc3339_micro};
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
@@ -96,7 +97,7 @@ async fn deliver(client: &Client, event: &Value) {
 }
 
 async fn write(client: &Client, event: &Value) -> Result<Value> {
-    let collection = format!("/api/v1/namespaces/{}/events", object::namespace(event));
+    let collection = resources::EVENTS.path(object::namespace(event), "");
     let patch = if event["series"].is_object() {
         json!({"series": event["series"]})
     } else if event["count"].as_i64() > Some(1) {

@@ -1,5 +1,6 @@
 //! The grader process, which runs the probes inside the lab's network.
 
+use kube_api::resources;
 use std::{
     ffi::OsString,
     io::{self, Read, Write},
@@ -154,7 +155,10 @@ async fn facts_now(
         }
     }
     if assignment.control_plane.is_some() {
-        facts.kube_system_uid = match api.get("/api/v1/namespaces/kube-system").await? {
+        facts.kube_system_uid = match api
+            .get(&resources::NAMESPACES.path("", "kube-system"))
+            .await?
+        {
             Found::Object(object) => uid(&object),
             Found::Missing => return Err("the namespace kube-system does not exist".into()),
         };

@@ -8,6 +8,7 @@ use std::{
 };
 
 use kube_api::object;
+use kube_api::resources;
 use kube_client::Client;
 use serde_json::Value;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -493,9 +494,5 @@ fn new_sandbox(uid: &str, attempt: u32) -> Sandbox {
 }
 
 fn path(pod: &Value) -> String {
-    format!(
-        "/api/v1/namespaces/{}/pods/{}",
-        object::namespace(pod),
-        object::name(pod)
-    )
+    resources::PODS.path(object::namespace(pod), object::name(pod))
 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use kube_api::object;
+use kube_api::resources;
 use kube_client::Client;
 use serde_json::{Value, json};
 use tokio::sync::watch;
@@ -70,13 +71,13 @@ async fn heartbeat(
     known: &watch::Sender<Known>,
     registered: bool,
 ) -> Result<(), kube_client::Error> {
-    let path = format!("/api/v1/nodes/{}", config.node);
+    let path = resources::NODES.path("", &config.node);
     let node = match client.get_path(&path).await {
         Ok(node) => node,
         Err(error) if error.is_not_found() && !registered => {
             go::klog::info_s("Attempting to register node", &[("node", &config.node)]);
             let node = client
-                .post_path("/api/v1/nodes", &registration(config))
+                .post_path(&resources::NODES.path("", ""), &registration(config))
                 .await?;
             go::klog::info_s("Successfully registered node", &[("node", &config.node)]);
             node
@@ -104,7 +105,7 @@ async fn renew_lease(
     config: &Config,
     uid: &str,
 ) -> Result<(), kube_client::Error> {
-    let leases = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases";
+    let leases = &resources::LEASES.path("kube-node-lease", "");
     let path = format!("{leases}/{}", config.node);
     let now = kube_api::time::rfc3339_micro(jiff::Timestamp::now().as_microsecond());
     let spec = json!({

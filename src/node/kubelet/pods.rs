@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use kube_api::resources;
 use kube_client::Client;
 use tokio::sync::mpsc;
 
@@ -10,7 +11,10 @@ pub use kube_client::Change;
 /// Sends changes until the receiver is dropped. While the API is down, retries with a back-off of
 /// up to one second.
 pub async fn watch(client: Client, node: String, changes: mpsc::UnboundedSender<Change>) {
-    let query = format!("/api/v1/pods?fieldSelector=spec.nodeName%3D{node}");
+    let query = format!(
+        "{}?fieldSelector=spec.nodeName%3D{node}",
+        resources::PODS.path("", "")
+    );
     let mut pause = Duration::from_millis(20);
     let mut told = String::new();
     let report = |change| drop(changes.send(change));

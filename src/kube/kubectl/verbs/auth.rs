@@ -12,6 +12,7 @@ use crate::print::tabwriter::TABLE;
 use crate::print::{Format, tabwriter};
 use go::pflag::{Flag, Kind};
 use kube_api::object::{flag, list, text};
+use kube_api::resources;
 use serde_json::{Value, json};
 
 #[rustfmt::skip]
@@ -141,7 +142,7 @@ async fn decide(cx: &Cx, verb: &str, what: &str) -> Outcome {
     let answer = cx
         .client()?
         .post(
-            "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews",
+            &resources::SELF_SUBJECT_ACCESS_REVIEWS.path("", ""),
             &review,
         )
         .await?;
@@ -205,10 +206,7 @@ async fn rules(cx: &Cx) -> Outcome {
     let review = json!({"apiVersion": "authorization.k8s.io/v1", "kind": "SelfSubjectRulesReview", "metadata": {"creationTimestamp": null}, "spec": {"namespace": cx.namespace()?}});
     let answer = cx
         .client()?
-        .post(
-            "/apis/authorization.k8s.io/v1/selfsubjectrulesreviews",
-            &review,
-        )
+        .post(&resources::SELF_SUBJECT_RULES_REVIEWS.path("", ""), &review)
         .await?;
     let mut rows = rule_rows(&answer);
     // As Go prints a rule, which is what Google's kubectl sorts by.
@@ -311,7 +309,7 @@ async fn whoami(cx: &Cx) -> Outcome {
     let review = json!({"apiVersion": "authentication.k8s.io/v1", "kind": "SelfSubjectReview", "metadata": {"creationTimestamp": null}});
     let mut answer = cx
         .client()?
-        .post("/apis/authentication.k8s.io/v1/selfsubjectreviews", &review)
+        .post(&resources::SELF_SUBJECT_REVIEWS.path("", ""), &review)
         .await?;
     let format = Format::from_flags(cx, false)?;
     // A typed object has the field, whether it is set or not.

@@ -12,6 +12,7 @@ use crate::print::tabwriter::LIST;
 use go::pflag::{Flag, Kind};
 use kube_api::object::{list, text};
 use kube_api::request::Target;
+use kube_api::resources;
 use owo_colors::Style;
 use serde_json::Value;
 use std::io::IsTerminal as _;
@@ -178,7 +179,7 @@ async fn cluster_info(cx: &Cx) -> Outcome {
             "'kubectl cluster-info dump' is not supported by this kubectl: use 'kubectl get' and 'kubectl logs'",
         );
     }
-    let path = Target::new("/api/v1/namespaces/kube-system/services")
+    let path = Target::new(resources::SERVICES.path("kube-system", ""))
         .with("labelSelector", "kubernetes.io/cluster-service=true")
         .finish();
     if let Err(e) = discovery::ensure(cx, 5).await {

@@ -77,7 +77,7 @@ fn note(said: &mut Vec<(String, Vec<String>)>, why: &str, pod: &Value) {
 }
 
 async fn plan(cx: &Cx, node: &Item) -> Outcome<Plan> {
-    let path = Target::new("/api/v1/pods")
+    let path = Target::new(resources::PODS.path("", ""))
         .with("fieldSelector", &format!("spec.nodeName={}", node.name))
         .with_some("labelSelector", cx.text("pod-selector"))
         .finish();
@@ -234,7 +234,7 @@ async fn send_away(cx: &Cx, pod: &Value, dry_run: DryRun) -> Outcome {
     if dry_run == DryRun::Server {
         options["dryRun"] = json!(["All"]);
     }
-    let path = format!("/api/v1/namespaces/{space}/pods/{pod_name}");
+    let path = resources::PODS.path(space, pod_name);
     let client = cx.client()?;
     if cx.bool("disable-eviction") {
         let target = with_dry_run(Target::new(path), dry_run).finish();

@@ -13,6 +13,7 @@ use crate::print::tabwriter::TABLE;
 use go::pflag::{Flag, Kind};
 use kube_api::object::{list, text};
 use kube_api::request::Target;
+use kube_api::resources;
 use serde_json::{Value, json};
 
 #[rustfmt::skip]
@@ -60,11 +61,7 @@ async fn events(cx: &Cx) -> Outcome {
             return fail("valid --types are Normal or Warning");
         }
     }
-    let path = if everywhere {
-        "/api/v1/events".to_owned()
-    } else {
-        format!("/api/v1/namespaces/{namespace}/events")
-    };
+    let path = resources::EVENTS.path(if everywhere { "" } else { &namespace }, "");
     let answer = cx
         .client()?
         .get(

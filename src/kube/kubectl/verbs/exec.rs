@@ -14,6 +14,7 @@ use crate::websocket::{self, Frame};
 use go::pflag::{Flag, Kind};
 use kube_api::object::{annotation, list, name, text};
 use kube_api::request::Target;
+use kube_api::resources;
 use serde_json::{Value, json};
 use std::io::{IsTerminal as _, Write as _};
 use tokio::io::AsyncReadExt as _;
@@ -86,11 +87,8 @@ async fn run(cx: &Cx) -> Outcome {
         eprintln!("Unable to use a TTY - input is not a terminal or the right kind of file");
         tty = tty && stdin && std::io::stdin().is_terminal();
     }
-    let mut target = Target::new(format!(
-        "/api/v1/namespaces/{}/pods/{}/exec",
-        kube_api::object::namespace(&pod),
-        name(&pod)
-    ));
+    let mut target =
+        Target::new(resources::PODS.path(kube_api::object::namespace(&pod), name(&pod)) + "/exec");
     for word in command {
         target = target.with("command", word);
     }

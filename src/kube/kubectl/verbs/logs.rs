@@ -11,6 +11,7 @@ use crate::flags::{self, usage};
 use go::pflag::{Flag, Kind};
 use kube_api::object::{annotation, list, name, text};
 use kube_api::request::Target;
+use kube_api::resources;
 use serde_json::Value;
 
 #[rustfmt::skip]
@@ -208,38 +209,34 @@ fn path(cx: &Cx, pod: &Value, container: &str, by_selector: bool) -> String {
         -1 => String::new(),
         n => n.to_string(),
     };
-    Target::new(format!(
-        "/api/v1/namespaces/{}/pods/{}/log",
-        kube_api::object::namespace(pod),
-        name(pod)
-    ))
-    .with_some("container", container)
-    .with_some("follow", flag("follow"))
-    .with_some(
-        "insecureSkipTLSVerifyBackend",
-        flag("insecure-skip-tls-verify-backend"),
-    )
-    .with_some(
-        "limitBytes",
-        if cx.flags.given("limit-bytes") {
-            cx.text("limit-bytes")
-        } else {
-            ""
-        },
-    )
-    .with_some("previous", flag("previous"))
-    .with_some(
-        "sinceSeconds",
-        &if since > 0 {
-            since.to_string()
-        } else {
-            String::new()
-        },
-    )
-    .with_some("sinceTime", cx.text("since-time"))
-    .with_some("tailLines", &tail)
-    .with_some("timestamps", flag("timestamps"))
-    .finish()
+    Target::new(resources::PODS.path(kube_api::object::namespace(pod), name(pod)) + "/log")
+        .with_some("container", container)
+        .with_some("follow", flag("follow"))
+        .with_some(
+            "insecureSkipTLSVerifyBackend",
+            flag("insecure-skip-tls-verify-backend"),
+        )
+        .with_some(
+            "limitBytes",
+            if cx.flags.given("limit-bytes") {
+                cx.text("limit-bytes")
+            } else {
+                ""
+            },
+        )
+        .with_some("previous", flag("previous"))
+        .with_some(
+            "sinceSeconds",
+            &if since > 0 {
+                since.to_string()
+            } else {
+                String::new()
+            },
+        )
+        .with_some("sinceTime", cx.text("since-time"))
+        .with_some("tailLines", &tail)
+        .with_some("timestamps", flag("timestamps"))
+        .finish()
 }
 
 async fn print(cx: &Cx, sources: Vec<Source>) -> Outcome {
@@ -290,7 +287,7 @@ async fn copy(cx: &Cx, source: &Source) -> Outcome {
 /// # Errors
 /// A request fails.
 pub async fn follow(cx: &Cx, namespace: &str, pod: &str) -> Outcome {
-    let path = format!("/api/v1/namespaces/{namespace}/pods/{pod}/log?follow=true");
+    let path = resources::PODS.path(namespace, pod) + "/log?follow=true";
     copy(
         cx,
         &Source {

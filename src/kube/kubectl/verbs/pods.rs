@@ -6,6 +6,7 @@ use crate::error::{Outcome, fail};
 use crate::mapping;
 use kube_api::object::{condition_true, list, text};
 use kube_api::request::Target;
+use kube_api::resources;
 use kube_api::selector::selector_text;
 use serde_json::{Value, json};
 
@@ -40,7 +41,7 @@ pub fn container_names(pod: &Value) -> String {
 /// # Errors
 /// A request fails.
 pub async fn by_selector(cx: &Cx, selector: &str, namespace: &str) -> Outcome<Vec<Value>> {
-    let path = Target::new(format!("/api/v1/namespaces/{namespace}/pods"))
+    let path = Target::new(resources::PODS.path(namespace, ""))
         .with("labelSelector", selector)
         .finish();
     let answer = cx.client()?.get(&path).await?;
@@ -58,7 +59,7 @@ pub async fn of(cx: &Cx, word: &str, every: bool) -> Outcome<Vec<Value>> {
     let Some((kind, name)) = word.split_once('/') else {
         return Ok(vec![
             cx.client()?
-                .get(&format!("/api/v1/namespaces/{namespace}/pods/{word}"))
+                .get(&resources::PODS.path(&namespace, word))
                 .await?,
         ]);
     };

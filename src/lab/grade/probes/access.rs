@@ -1,5 +1,6 @@
 //! The `access` probe, which sends a SubjectAccessReview.
 
+use kube_api::resources;
 use kube_api::resources::Registry;
 use lab_format::{
     Cluster, Table, defaults,
@@ -13,8 +14,6 @@ use crate::{
     probe::{Probe, Result, Scene},
     verdict::Outcome,
 };
-
-const PATH: &str = "/apis/authorization.k8s.io/v1/subjectaccessreviews";
 
 /// Checks whether the API server authorizes a request.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -81,7 +80,8 @@ impl Probe for AccessProbe {
                 },
             },
         });
-        let answer = scene.api.review(PATH, &review).await;
+        let path = resources::SUBJECT_ACCESS_REVIEWS.path("", "");
+        let answer = scene.api.review(&path, &review).await;
         let answer = answer.map_err(|reason| Outcome::could_not_look(&place, reason))?;
         let allowed = answer["status"]["allowed"] == true;
         let words = |allowed: bool| if allowed { "allowed" } else { "denied" };

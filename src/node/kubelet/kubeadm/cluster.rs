@@ -3,12 +3,12 @@
 
 use std::{path::Path, time::Duration};
 
+use kube_api::resources;
 use kube_client::Client;
 
 use super::{VERSION, line::Line};
 
 const ADMIN: &str = "/etc/kubernetes/admin.conf";
-const CONFIG_MAP: &str = "/api/v1/namespaces/kube-system/configmaps/kubeadm-config";
 
 /// kubeadm retries for about half a second; a healthy server responds at once.
 const PATIENCE: Duration = Duration::from_secs(1);
@@ -48,7 +48,8 @@ fn is_there(client: Client) -> bool {
     else {
         return false;
     };
-    let answer = async { tokio::time::timeout(PATIENCE, client.get_path(CONFIG_MAP)).await };
+    let path = resources::CONFIG_MAPS.path("kube-system", "kubeadm-config");
+    let answer = async { tokio::time::timeout(PATIENCE, client.get_path(&path)).await };
     runtime
         .block_on(answer)
         .is_ok_and(|answered| answered.is_ok())

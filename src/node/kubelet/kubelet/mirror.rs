@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use kube_api::object;
+use kube_api::resources;
 use serde_json::{Value, json};
 
 use super::{Kubelet, Running, path};
@@ -95,7 +96,7 @@ impl Kubelet {
         let told = self.shared.told.clone();
         tokio::spawn(async move {
             let namespace = object::namespace(&mirror);
-            let collection = format!("/api/v1/namespaces/{namespace}/pods");
+            let collection = resources::PODS.path(namespace, "");
             let name = object::key(&mirror);
             let again = match client.post_path(&collection, &mirror).await {
                 Ok(_) => false,

@@ -327,7 +327,7 @@ async fn token(cx: &Cx) -> Outcome {
         "metadata": {"creationTimestamp": null}, "spec": spec,
     });
     let namespace = cx.namespace()?;
-    let path = format!("/api/v1/namespaces/{namespace}/serviceaccounts/{name}/token");
+    let path = resources::SERVICE_ACCOUNTS.path(&namespace, name) + "/token";
     let answer = cx
         .client()?
         .post(&path, &request)

@@ -6,6 +6,7 @@ use crate::cx::Cx;
 use crate::error::Outcome;
 use crate::source::Item;
 use kube_api::object::{annotation, text, uid};
+use kube_api::resources;
 use serde_json::Value;
 
 /// A mirror Pod's events are those of the Pod in the kubelet's manifest, whose hash
@@ -44,10 +45,7 @@ async fn about(cx: &Cx, item: &Item, kind: &str, uid: &str) -> Outcome<Vec<Value
             selector.push_str(&format!(",involvedObject.{field}={value}"));
         }
     }
-    let path = match item.namespace.as_str() {
-        "" => "/api/v1/events".to_owned(),
-        namespace => format!("/api/v1/namespaces/{namespace}/events"),
-    };
+    let path = resources::EVENTS.path(&item.namespace, "");
     super::all(cx, &path, &selector, "").await
 }
 

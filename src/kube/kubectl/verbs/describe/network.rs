@@ -5,6 +5,7 @@ use super::service::{behind, slices};
 use crate::cx::Cx;
 use crate::error::Outcome;
 use kube_api::object::{list, name, namespace, text};
+use kube_api::resources;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
@@ -101,7 +102,7 @@ async fn described(cx: &Cx, namespace: &str, backend: &Value) -> String {
 async fn addresses(cx: &Cx, namespace: &str, backend: &Value) -> Outcome<String> {
     let name = text(backend, "name");
     let slices = slices(cx, namespace, name).await?;
-    let path = format!("/api/v1/namespaces/{namespace}/services/{name}");
+    let path = resources::SERVICES.path(namespace, name);
     let service = cx.client()?.get(&path).await?;
     let wanted = &backend["port"];
     let port = list(&service, "spec.ports").iter().find(|port| {

@@ -7,6 +7,7 @@ use crate::error::Outcome;
 use kube_api::object::{list, name, namespace, text};
 use kube_api::pod_resources::{self, Amounts};
 use kube_api::quantity::Quantity;
+use kube_api::resources;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
@@ -74,7 +75,7 @@ pub(super) async fn node(cx: &Cx, page: &mut Page, node: &Value) -> Outcome {
         "spec.nodeName={},status.phase!=Failed,status.phase!=Succeeded",
         name(node)
     );
-    match all(cx, "/api/v1/pods", &here, "").await {
+    match all(cx, &resources::PODS.path("", ""), &here, "").await {
         Ok(found) => pods(page, &found, status),
         Err(e) if e.reason() == "Forbidden" => page.field("Pods", "not authorized"),
         Err(e) => return Err(e),
@@ -110,7 +111,7 @@ fn taints(all: &[Value]) -> Vec<String> {
 }
 
 async fn lease(cx: &Cx, page: &mut Page, name: &str) -> Outcome {
-    let path = format!("/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/{name}");
+    let path = resources::LEASES.path("kube-node-lease", name);
     let lease = match cx.client()?.get(&path).await {
         Ok(lease) => lease,
         Err(e) => {

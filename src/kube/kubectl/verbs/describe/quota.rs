@@ -7,6 +7,7 @@ use crate::cx::Cx;
 use crate::error::Outcome;
 use kube_api::object::{list, name, text};
 use kube_api::quantity::Quantity;
+use kube_api::resources;
 use serde_json::Value;
 
 pub(super) async fn namespace(cx: &Cx, page: &mut Page, object: &Value) -> Outcome {
@@ -14,8 +15,13 @@ pub(super) async fn namespace(cx: &Cx, page: &mut Page, object: &Value) -> Outco
     page.meta(object);
     page.field("Status", text(object, "status.phase"));
     conditions(page, object);
-    let path = format!("/api/v1/namespaces/{}", name(object));
-    let quotas = all(cx, &format!("{path}/resourcequotas"), "", "").await?;
+    let quotas = all(
+        cx,
+        &resources::RESOURCE_QUOTAS.path(name(object), ""),
+        "",
+        "",
+    )
+    .await?;
     page.line("");
     page.line(if quotas.is_empty() {
         "No resource quota."
@@ -31,7 +37,7 @@ pub(super) async fn namespace(cx: &Cx, page: &mut Page, object: &Value) -> Outco
             page.line(format_args!("  {resource}\t{used}\t{}", amount(hard)));
         }
     }
-    let ranges = all(cx, &format!("{path}/limitranges"), "", "").await?;
+    let ranges = all(cx, &resources::LIMIT_RANGES.path(name(object), ""), "", "").await?;
     page.line("");
     if ranges.is_empty() {
         page.line("No LimitRange resource.");

@@ -6,6 +6,7 @@ use crate::cx::Cx;
 use crate::error::Outcome;
 use crate::source::Item;
 use kube_api::object::{at, list, name, namespace, text};
+use kube_api::resources;
 use serde_json::Value;
 
 pub(super) async fn autoscaler(cx: &Cx, page: &mut Page, item: &Item) -> Outcome {
@@ -15,10 +16,7 @@ pub(super) async fn autoscaler(cx: &Cx, page: &mut Page, item: &Item) -> Outcome
     } else {
         // The older version only supports CPU.
         let place = namespace(&item.object);
-        let path = format!(
-            "/apis/autoscaling/v2/namespaces/{place}/horizontalpodautoscalers/{}",
-            name(&item.object)
-        );
+        let path = resources::HORIZONTAL_POD_AUTOSCALERS.path(place, name(&item.object));
         fetched = cx.client()?.get(&path).await?;
         &fetched
     };

@@ -6,6 +6,7 @@ use super::page::{Page, all_pairs, count, joined, or};
 use crate::cx::Cx;
 use crate::error::Outcome;
 use kube_api::object::{list, name, namespace, text};
+use kube_api::resources;
 use serde_json::Value;
 
 pub(super) async fn service(cx: &Cx, page: &mut Page, object: &Value) {
@@ -67,7 +68,7 @@ fn balancer(of: &Value) -> String {
 
 /// The EndpointSlices of a Service.
 pub(super) async fn slices(cx: &Cx, namespace: &str, service: &str) -> Outcome<Vec<Value>> {
-    let path = format!("/apis/discovery.k8s.io/v1/namespaces/{namespace}/endpointslices");
+    let path = resources::ENDPOINT_SLICES.path(namespace, "");
     all(
         cx,
         &path,

@@ -6,6 +6,7 @@ use super::{all, pod, volume};
 use crate::cx::Cx;
 use crate::error::Outcome;
 use kube_api::object::{annotation, deleting, list, text, uid};
+use kube_api::resources;
 use serde_json::Value;
 
 pub(super) fn volume(page: &mut Page, object: &Value) {
@@ -75,10 +76,7 @@ pub(super) async fn claim(cx: &Cx, page: &mut Page, object: &Value) -> Outcome {
     page.meta(object);
     page.field("Finalizers", or(&object["metadata"]["finalizers"], "[]"));
     size(page, "", object);
-    let path = format!(
-        "/api/v1/namespaces/{}/pods",
-        kube_api::object::namespace(object)
-    );
+    let path = resources::PODS.path(kube_api::object::namespace(object), "");
     let mut users = all(cx, &path, "", "").await?;
     let owners = list(object, "metadata.ownerReferences");
     users.retain(|pod| {

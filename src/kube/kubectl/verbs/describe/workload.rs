@@ -5,6 +5,7 @@ use super::{claim, controlled, pod};
 use crate::cx::Cx;
 use crate::error::Outcome;
 use kube_api::object::{list, name, namespace, text};
+use kube_api::resources;
 use kube_api::selector::selector_text;
 use serde_json::Value;
 
@@ -38,7 +39,7 @@ pub(super) async fn deployment(cx: &Cx, page: &mut Page, object: &Value) -> Outc
     }
     pod::template(page, &spec["template"]);
     conditions(page, status);
-    let path = format!("/apis/apps/v1/namespaces/{}/replicasets", namespace(object));
+    let path = resources::REPLICA_SETS.path(namespace(object), "");
     let selector = selector_text(&spec["selector"]);
     // Like Google's kubectl, omit the ReplicaSets if they can't be listed.
     let mut sets = controlled(cx, object, &path, &selector)
@@ -183,7 +184,7 @@ fn replicas(page: &mut Page, object: &Value) {
 
 /// Summarises the status of the Pods that the object controls.
 async fn pods(cx: &Cx, object: &Value, selector: &str) -> Outcome<String> {
-    let path = format!("/api/v1/namespaces/{}/pods", namespace(object));
+    let path = resources::PODS.path(namespace(object), "");
     let pods = controlled(cx, object, &path, selector).await?;
     let count = |phase: &str| {
         pods.iter()

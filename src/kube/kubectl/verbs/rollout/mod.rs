@@ -16,6 +16,7 @@ use crate::source::{self, Item, Wanted};
 use go::pflag::{Flag, Kind};
 use kube_api::object::{list, text};
 use kube_api::request::Target;
+use kube_api::resources;
 use kube_api::selector::selector_text;
 use serde_json::{Value, json};
 
@@ -231,12 +232,9 @@ async fn restart(cx: &Cx, item: &Item) -> Outcome<(Value, &'static str)> {
 async fn replica_sets(cx: &Cx, deployment: &Item) -> Outcome<Vec<(i64, Value)>> {
     let uid = kube_api::object::uid(&deployment.object).to_owned();
     let selector = selector_text(&deployment.object["spec"]["selector"]);
-    let path = Target::new(format!(
-        "/apis/apps/v1/namespaces/{}/replicasets",
-        deployment.namespace
-    ))
-    .with_some("labelSelector", &selector)
-    .finish();
+    let path = Target::new(resources::REPLICA_SETS.path(&deployment.namespace, ""))
+        .with_some("labelSelector", &selector)
+        .finish();
     let all = cx.client()?.get(&path).await?;
     let mut owned: Vec<(i64, Value)> = list(&all, "items")
         .iter()

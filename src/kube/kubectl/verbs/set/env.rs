@@ -11,6 +11,7 @@ use base64::Engine as _;
 use go::pflag::{Flag, Kind};
 use go::quote;
 use kube_api::object::{list, map, text};
+use kube_api::resources;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -264,18 +265,18 @@ fn reference(from: &Value) -> String {
 
 /// The value behind a reference, as the Pod would get it.
 async fn value_of(cx: &Cx, item: &Item, from: &Value) -> Outcome<String> {
-    for (field, plural, kind) in [
-        ("configMapKeyRef", "configmaps", "config map"),
-        ("secretKeyRef", "secrets", "secret"),
+    for (field, resource, kind) in [
+        ("configMapKeyRef", &resources::CONFIG_MAPS, "config map"),
+        ("secretKeyRef", &resources::SECRETS, "secret"),
     ] {
         let Some(at) = from.get(field) else { continue };
         let (name, key) = (text(at, "name"), text(at, "key"));
-        let path = format!("/api/v1/namespaces/{}/{plural}/{name}", cx.namespace()?);
+        let path = resource.path(&cx.namespace()?, name);
         let object = cx.client()?.get(&path).await?;
         let Some(value) = object["data"][key].as_str() else {
             return fail(format!("key {key} not found in {kind} {name}"));
         };
-        if plural == "configmaps" {
+        if resource.is(&resources::CONFIG_MAPS) {
             return Ok(value.to_owned());
         }
         let bytes = base64::engine::general_purpose::STANDARD.decode(value);
