@@ -80,10 +80,9 @@ fn a_registered_kind_is_discovered_served_and_listed() {
     );
     fails(&widget("c", json!({"sise": 1})), "unknown field");
     fails(&widget("c", json!({"size": "big"})), "spec.size");
-    fails(
-        &apply(&cluster, "Widgit", "c", json!({})),
-        "no matches for kind",
-    );
+    // To validate an unknown kind, Google's kubectl would list CRDs, which aren't served.
+    let typo = apply(&cluster, "Widgit", "c", json!({}));
+    fails(&format!("{typo} --validate=false"), "no matches for kind");
     fails("get --raw /apis/example.com/v1/widgits", "NotFound");
 
     // Sharing a name with a built-in kind doesn't bring its defaults, admission or validation.
