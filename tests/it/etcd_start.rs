@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
-use std::os::unix::net::UnixDatagram;
+use std::os::unix::net::{UnixDatagram, UnixStream};
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
@@ -322,5 +322,40 @@ fn the_machines_own_host_is_advertised_alike() {
         assert_eq!(ours, theirs, "case {at}: {route} {flags:?}");
         let text = format!("{ours:?}");
         assert!(text.contains(expected), "case {at}: {text}");
+    }
+}
+
+#[test]
+fn allowed_names_are_checked_on_unix_sockets() {
+    for (allowed, is_served) in [("localhost", true), ("elsewhere", false)] {
+        let dir = tempfile::tempdir().expect("a directory");
+        let certificates = Certificates::new(dir.path());
+        certificates.issue("a");
+        let process = Ours
+            .etcd()
+            .current_dir(dir.path())
+            .args([
+                "--listen-client-urls=unixs://localhost:1",
+                "--advertise-client-urls=unixs://localhost:1",
+                "--listen-peer-urls=unix://localhost:2",
+                "--cert-file=a.crt",
+                "--key-file=a.key",
+                "--trusted-ca-file=ca.crt",
+                "--client-cert-auth",
+            ])
+            .arg(format!("--client-cert-allowed-hostname={allowed}"))
+            .stderr(Stdio::null())
+            .spawn();
+        let _process = Ending(process.expect("etcd starts"));
+        let socket = eventually("a socket", || {
+            UnixStream::connect(dir.path().join("localhost:1")).map_err(|error| error.to_string())
+        });
+        socket.set_read_timeout(Some(PATIENCE)).expect("a timeout");
+        let name = ServerName::try_from("localhost").expect("a name");
+        let session = rustls::ClientConnection::new(certificates.client("a"), name);
+        let mut stream = rustls::StreamOwned::new(session.expect("a session"), socket);
+        let sent = stream.write_all(b"GET /version HTTP/1.1\r\nHost: localhost\r\n\r\n");
+        let answer = sent.and_then(|()| stream.read_exact(&mut [0; 8]));
+        assert_eq!(answer.is_ok(), is_served, "{allowed}: {answer:?}");
     }
 }
