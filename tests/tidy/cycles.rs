@@ -13,7 +13,6 @@ const EXEMPT: &[&str] = &[
     "etcd/ctl",
     "etcd/mvcc",
     "kube/client",
-    "lab/cli",
 ];
 
 /// For each pair of importer and imported module, a file with such an import.

@@ -8,7 +8,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use crate::{error::Error, render};
+use crate::error::Error;
 
 /// The state of the exam that the current lab belongs to.
 #[derive(Debug)]
@@ -142,7 +142,7 @@ impl Clock {
                 _ => parts.push(format!("{count} labs were {what}")),
             }
         }
-        let time = render::minutes(self.time_left());
+        let time = minutes(self.time_left());
         let verb = if time.starts_with("1 ") { "is" } else { "are" };
         format!("{}, {time} {verb} left. End the exam?", parts.join(", "))
     }
@@ -171,6 +171,15 @@ impl Clock {
             )),
             State::Skipped | State::ToCome => Ok(Leave::Goto(at)),
         }
+    }
+}
+
+/// Formats an exam's remaining time: in minutes, rounded up, or in seconds below one minute.
+pub fn minutes(time: Duration) -> String {
+    match time.as_secs_f64() {
+        ..60.0 => format!("{} s", time.as_secs()),
+        ..=60.0 => "1 minute".to_owned(),
+        seconds => format!("{:.0} minutes", (seconds / 60.0).ceil()),
     }
 }
 
@@ -259,5 +268,19 @@ mod tests {
         }
         let alone = clock(&[State::Done, State::Here], 600);
         assert!(alone.take("skip", None, true).is_err());
+    }
+
+    #[test]
+    fn a_minute_that_has_begun_counts() {
+        for (millis, text) in [
+            (0, "0 s"),
+            (59_900, "59 s"),
+            (60_000, "1 minute"),
+            (60_100, "2 minutes"),
+            (7_199_990, "120 minutes"),
+            (7_200_000, "120 minutes"),
+        ] {
+            assert_eq!(minutes(Duration::from_millis(millis)), text);
+        }
     }
 }

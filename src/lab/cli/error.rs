@@ -4,7 +4,7 @@ use std::{io, path::PathBuf};
 
 use lab_format::LoadError;
 
-use crate::{host::Lack, page::Page, paint::Paint, render, tools::Missing};
+use crate::{diagnostic, host::Lack, page::Page, paint::Paint, tools::Missing};
 
 /// The exit statuses.
 pub mod status {
@@ -99,7 +99,7 @@ impl Error {
     pub fn show(&self) {
         if let Self::Load(LoadError::Mistakes(mistakes)) = self {
             for mistake in mistakes {
-                eprintln!("{}\n", render::mistake(mistake, Paint::for_stderr()));
+                eprintln!("{}\n", diagnostic::render(mistake, Paint::for_stderr()));
             }
         }
         tell(&self.to_string());

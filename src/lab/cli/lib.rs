@@ -11,6 +11,7 @@ mod args;
 mod breaking;
 mod client;
 mod clock;
+mod diagnostic;
 mod error;
 mod find;
 mod fit;

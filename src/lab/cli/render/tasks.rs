@@ -6,9 +6,8 @@ use std::{collections::BTreeMap, fmt::Write, time::Duration};
 use grade::verdict::points;
 use lab_format::{Lab, model::Task};
 
-use super::minutes;
 use crate::{
-    clock::{Clock, Place, State},
+    clock::{Clock, Place, State, minutes},
     fit::{Part, fit, gist},
     page::Page,
 };

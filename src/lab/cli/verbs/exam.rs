@@ -276,7 +276,7 @@ impl Hall {
         };
         let question = format!(
             "The lab `{lab}` is not available right now. The exam continues with {} left: {words}",
-            render::minutes(self.time_left())
+            crate::clock::minutes(self.time_left())
         );
         match question::ask(&question, &[other, ('f', "finish")]) {
             // Skipping the only remaining lab retries it.
@@ -290,7 +290,7 @@ impl Hall {
         let words = format!(
             "The nodes are switched off, but the clock keeps running: {} left. `kubedrill exam \
              {1}` resumes this lab, `kubedrill stop {1}` deletes the exam.",
-            render::minutes(self.time_left()),
+            crate::clock::minutes(self.time_left()),
             self.pack.id
         );
         eprintln!("\n{}", Page::for_stdout().hang("", "", &words));

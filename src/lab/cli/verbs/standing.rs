@@ -12,11 +12,11 @@ use super::{
 };
 use crate::{
     args::Format,
+    clock::minutes,
     error::{Error, status},
     find,
     fit::{Part, fit, gist},
     page::Page,
-    render::minutes,
 };
 
 /// The totals for a group of labs.
