@@ -58,6 +58,13 @@ fn what_the_machine_lacks_is_named_before_a_lab_starts() {
 }
 
 #[test]
+fn an_exam_names_a_read_only_home() {
+    let trouble = "mount -t tmpfs -o ro tmpfs $home";
+    let ended = after(trouble, &["exam", "mixed"], "").expect(HOST);
+    assert!(ended.stderr.contains("not writable"), "{ended:?}");
+}
+
+#[test]
 fn temporary_folders_that_nobody_can_write_are_named() {
     let trouble = "mount -t tmpfs -o ro tmpfs $home; export TMPDIR=$home";
     let ended = after(trouble, &["verify", "etcd-health"], "").expect(HOST);

@@ -16,7 +16,7 @@ use crate::limits::Limits;
     name = "kubedrill",
     version,
     after_help = "Exit status: 0 done or solved, 1 not solved, 2 wrong usage or an error in a \
-         lab file, 3 could not check, 4 this machine can't run labs, 5 internal error.",
+         lab file, 3 could not check, 4 this machine can't run labs, 5 any other failure.",
     args_conflicts_with_subcommands = true
 )]
 pub struct Args {

@@ -71,7 +71,9 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
         return Err(Error::Usage(message));
     }
     let pack = grade::load_pack(&find::pack(&args.pack)?)?;
-    let room = sitting::room(&stage::home()?, &pack.id);
+    let home = Home::of_sessions()?;
+    home.fits()?;
+    let room = sitting::room(&home.path, &pack.id);
     let interactive = io::stdin().is_terminal();
     if room.is_running() {
         let message = format!(
@@ -88,7 +90,6 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
             let given = given(args, &pack)?;
             let needs = needs(&pack)?;
             sitting::clear(&room)?;
-            let home = Home::of_sessions()?;
             needs.into_iter().try_for_each(|one| home.has_room(one))?;
             let seed = match args.seed {
                 Some(seed) => seed,

@@ -130,7 +130,10 @@ fn lint(dir: &Path, findings: &mut Vec<Finding>) -> Result<(), Error> {
             }
             Ok(_) => {}
             Err(LoadError::Mistakes(mistakes)) => {
-                let when = format!(" (with seed {seed})");
+                let when = match seed {
+                    0 => String::new(),
+                    _ => format!(" (with seed {seed})"),
+                };
                 findings.extend(mistakes.iter().map(|found| mistake(found, &when)));
                 // Further seeds would repeat the same errors.
                 break;

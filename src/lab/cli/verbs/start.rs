@@ -317,7 +317,7 @@ fn batch(stage: &Stage, args: &Start) -> Result<u8, Error> {
         }
         None => {
             if !ended.success() {
-                eprintln!("The script ended with {ended}.");
+                eprintln!("The script failed ({ended}).");
             }
             stage.check(&|_| ())?
         }
