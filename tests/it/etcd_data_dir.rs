@@ -221,12 +221,15 @@ fn restored_with_a_new_log(members: usize) {
 /// Of three members, one has lost its log: it can't be founded again, nor go on.
 #[test]
 fn a_member_without_its_log_says_so() {
+    // Only a leader that remembers the member's log exposes the loss, so the leader must not change.
     let plan = Plan {
-        flags: FLAGS,
+        flags: &["--election-timeout=4000"],
         ..Plan::default()
     };
     let mut cluster = Cluster::start(&[Ours, Whose::peer(), Ours], &plan);
+    cluster.lead(0);
     put_keys(&cluster, 5);
+    cluster.settle();
     let id: u64 = cluster.id(2).parse().expect("an ID");
     cluster.stop(2);
     testkit::compare("etcd/lost-log", SIDES, |whose| {
