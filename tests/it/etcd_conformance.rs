@@ -389,6 +389,10 @@ fn encode(text: &str) -> String {
 /// Runs all rows on a new cluster.
 fn answers(whose: Whose, members: usize, secure: bool) -> Transcript {
     let mut side = Side::start(whose, members, secure);
+    if members > 1 {
+        // etcd refuses new members until its peers have been connected for five seconds.
+        std::thread::sleep(std::time::Duration::from_secs(6));
+    }
     let rows = rows();
     assert!(rows.len() > 300, "the tables hold {} rows", rows.len());
     let asked = rows
