@@ -2,7 +2,7 @@
 
 use std::{
     collections::HashSet,
-    io::Read,
+    io::{self, Read},
     path::Path,
     thread,
     time::{Duration, Instant},
@@ -42,12 +42,8 @@ fn one(fabric: &Fabric, fault: &Fault, now: i64) -> Result<(), String> {
     let files = fault.kind.files();
     let mut read = Vec::new();
     for path in &files.reads {
-        let mut bytes = Vec::new();
-        fabric
-            .open_in_node(&fault.node, Path::new(path))
-            .and_then(|mut file| file.read_to_end(&mut bytes))
-            .map_err(|error| format!("{path}: {error}"))?;
-        read.push(bytes);
+        let bytes = read_file(fabric, &fault.node, path);
+        read.push(bytes.map_err(|error| format!("{path}: {error}"))?);
     }
     let written = fault::apply(&fault.kind, &read, now).map_err(|error| error.to_string())?;
     for ((path, mode), contents) in files.writes.iter().zip(written) {
@@ -69,6 +65,27 @@ fn one(fabric: &Fabric, fault: &Fault, now: i64) -> Result<(), String> {
         run(fabric, &fault.node, script, &words, &[])?;
     }
     Ok(())
+}
+
+/// Reads a node's file. An ordinary user can't open the files of the lab's other users from
+/// outside, so root on the node reads those.
+fn read_file(fabric: &Fabric, node: &str, path: &str) -> io::Result<Vec<u8>> {
+    match fabric.open_in_node(node, Path::new(path)) {
+        Err(denied) if denied.kind() == io::ErrorKind::PermissionDenied => {
+            let cat = fabric.command(node, &Exec::new(["cat", path]));
+            let output = cat.map_err(io::Error::other)?.output()?;
+            output
+                .status
+                .success()
+                .then_some(output.stdout)
+                .ok_or(denied)
+        }
+        file => {
+            let mut bytes = Vec::new();
+            file?.read_to_end(&mut bytes)?;
+            Ok(bytes)
+        }
+    }
 }
 
 /// Writes standard input into file `$1` at offset `$2`, without truncating the file.

@@ -100,6 +100,10 @@ pub fn run(args: &Verify) -> Result<u8, Error> {
         let what = "a script in these labs".to_owned();
         return Err(Error::NoTools { what, missing });
     }
+    let with_users = work.iter().find(|(lab, ..)| lab.cluster.users);
+    if let Some((lab, ..)) = with_users.filter(|_| !sandbox::maps_users()) {
+        return Err(Error::NoUsers(format!("the lab {}", lab.id)));
+    }
     // Start the slowest labs first, so that they don't hold up the end.
     work.make_contiguous()
         .sort_by_key(|(lab, ..)| Reverse((lab.cluster.node_names().len(), lab.minutes)));

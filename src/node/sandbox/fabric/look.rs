@@ -26,6 +26,14 @@ impl Fabric {
     /// The fabric isn't running.
     pub fn user_in_node(&self, uid: u32) -> Result<Option<u32>> {
         let inside = self.state()?.inside.pid;
+        let namespace = |process: &str| {
+            fs::read_link(format!("/proc/{process}/ns/user")).context("identify a user namespace")
+        };
+        // An ordinary user's grader has joined the lab's namespace. Read from there, the map would
+        // refer to the host's IDs (user_namespaces(7)).
+        if namespace("self")? == namespace(&inside.to_string())? {
+            return Ok(Some(uid));
+        }
         let map = fs::read_to_string(format!("/proc/{inside}/uid_map"))
             .context("read the lab's user map")?;
         Ok(map.lines().find_map(|line| within(line, uid)))
