@@ -15,13 +15,14 @@ junk=$(mktemp)
 for bytes in 900000 300000 100000 40000 12000 4000 1500; do
   etcdctl alarm disarm >/dev/null
   head -c $bytes /dev/urandom | base64 -w0 >"$junk"
-  for turn in $(seq 100); do
-    # Any other trouble of a busy machine passes.
+  # Small values need more writes: they fill the free pages before the file grows.
+  for turn in $(seq $((100 + 4000000 / bytes))); do
+    # Other errors are transient on a busy machine.
     said=$(etcdctl put "$1" <"$junk" 2>&1) || case $said in *"space exceeded"*) break ;; esac
   done
 done
 rm -f "$junk"
 etcdctl alarm list | grep -q NOSPACE || {
-  echo "the quota is not used up after 120 MiB, and the last response was: $said" >&2
+  echo "the quota is not used up after more than 120 MiB, and the last response was: $said" >&2
   exit 1
 }
