@@ -3,6 +3,7 @@
 #![forbid(unsafe_code)]
 
 mod archive;
+pub mod built;
 mod recording;
 mod reference;
 mod transcript;
