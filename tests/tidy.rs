@@ -16,16 +16,18 @@ use toml::{Table, Value};
 /// `base/net` and `base/testkit`.
 const ARROWS: &[(&str, &[&str])] = &[
     ("base/go", &[]),
+    ("base/line", &[]),
     ("base/net", &["base/go"]),
     ("base/testkit", &[]),
     ("etcd/bolt", &[]),
     ("etcd/wire", &[]),
     ("etcd/wal", &["etcd/wire"]),
-    ("etcd/mvcc", &["etcd/bolt", "etcd/wire"]),
+    ("etcd/mvcc", &["base/line", "etcd/bolt", "etcd/wire"]),
     (
         "etcd/server",
         &[
             "base/go",
+            "base/line",
             "base/net",
             "etcd/bolt",
             "etcd/mvcc",
@@ -37,6 +39,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         "etcd/ctl",
         &[
             "base/go",
+            "base/line",
             "base/net",
             "etcd/bolt",
             "etcd/mvcc",
@@ -72,12 +75,13 @@ const ARROWS: &[(&str, &[&str])] = &[
         "kube/kubectl",
         &["base/go", "base/net", "kube/api", "kube/client"],
     ),
-    ("node/depot", &[]),
+    ("node/depot", &["base/line"]),
     ("node/sandbox", &[]),
     (
         "node/kubelet",
         &[
             "base/go",
+            "base/line",
             "base/net",
             "kube/api",
             "kube/client",
@@ -88,6 +92,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         "lab/format",
         &[
             "base/go",
+            "base/line",
             "etcd/bolt",
             "etcd/wal",
             "kube/api",

@@ -19,6 +19,7 @@ use crate::metrics::{Cell, counter, histogram};
 
 /// The streaming methods, with their short service names. All others are unary.
 const STREAMS: &[(&str, &str, &str)] = &[
+    ("KV", "RangeStream", "server_stream"),
     ("Watch", "Watch", "bidi_stream"),
     ("Lease", "LeaseKeepAlive", "bidi_stream"),
     ("Maintenance", "Snapshot", "server_stream"),

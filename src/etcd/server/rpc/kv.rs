@@ -10,6 +10,15 @@ use super::{Context, caller, status};
 
 #[tonic::async_trait]
 impl Kv for Context {
+    type RangeStreamStream = super::range_stream::Chunks;
+
+    async fn range_stream(
+        &self,
+        request: Request<RangeRequest>,
+    ) -> Result<Response<Self::RangeStreamStream>, Status> {
+        super::range_stream::open(self, request).map(Response::new)
+    }
+
     async fn range(
         &self,
         request: Request<RangeRequest>,

@@ -7,6 +7,7 @@ mod health;
 mod kv;
 mod lease;
 mod maintenance;
+mod range_stream;
 mod watch;
 
 use std::{sync::Arc, time::Duration};

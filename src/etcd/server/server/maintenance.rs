@@ -35,6 +35,7 @@ impl Server {
             errors,
             db_size_in_use: self.0.store.in_use_bytes() as i64,
             is_learner: self.is_learner(),
+            ..Default::default()
         }
     }
 
@@ -58,6 +59,11 @@ impl Server {
             header: Some(self.header_at(current)),
             hash: found.hash,
             compact_revision: found.compact_revision,
+            hash_revision: if etcd_line::since_3_6() {
+                found.revision
+            } else {
+                0
+            },
         })
     }
 
