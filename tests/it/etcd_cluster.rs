@@ -681,6 +681,9 @@ fn tail(path: &Path) -> String {
 
 impl Drop for Cluster {
     fn drop(&mut self) {
+        if std::thread::panicking() {
+            eprintln!("{}", self.logs());
+        }
         (0..self.members.len()).for_each(|at| self.kill(at));
     }
 }

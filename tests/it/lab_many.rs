@@ -98,7 +98,7 @@ all_free() {
     sleep "$((attempt / 10)).$((attempt % 10))"
   done
   echo "after start $1: $($nested 2>&1)"
-  lsns
+  lsns --output NS,TYPE,NPROCS,PID
   exit 1
 }
 all_free 0
@@ -106,7 +106,10 @@ all_free 0
 unshare --map-root-user $nested 2> /dev/null && exit 1
 for number in $(seq "$STARTS"); do
   allow 1000
-  said=$("$PROGRAM" start "$LAB" --discard 2>&1 <<< 'echo "here $(kubectl get nodes -o name | wc -l)"')
+  script='echo "here $(kubectl get nodes -o name | wc -l)"'
+  # With the link down, the connections between the nodes can't be closed in order.
+  [ "$number" != 1 ] || script="ip link set eth0 down && $script"
+  said=$("$PROGRAM" start "$LAB" --discard 2>&1 <<< "$script")
   [[ $said == *"here 2"* ]] || { echo "start $number: $said"; exit 1; }
   all_free "$number"
 done

@@ -202,3 +202,10 @@ impl Netlink {
 fn index_of(name: &str) -> io::Result<u32> {
     Ok(nix::net::if_::if_nametoindex(name)?)
 }
+
+/// Makes closed connections in this network namespace give up on an unreachable peer after
+/// about 1.5 s instead of 100 s. Each one keeps the namespace alive, and when a lab ends, the
+/// links may disappear before the processes do. Does nothing where `/proc/sys` is read-only.
+pub(crate) fn limit_orphaned_connections() {
+    let _ = std::fs::write("/proc/sys/net/ipv4/tcp_orphan_retries", "2");
+}

@@ -112,6 +112,7 @@ fn start(spec: &FabricSpec, ids: &IdMap, link: &Link) -> Result<Netlink> {
     // With forwarding on and no route out, connections to the internet fail at once instead of
     // timing out.
     let _ = fs::write("/proc/sys/net/ipv4/ip_forward", "1");
+    crate::netlink::limit_orphaned_connections();
     Ok(netlink)
 }
 

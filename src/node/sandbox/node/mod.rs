@@ -183,6 +183,7 @@ fn enter_own_namespaces(plan: &Plan<'_>, channel: &OwnedFd) -> Result<()> {
     let _ = mounts::mount_sys();
     // Lets `ping` work for every user; an older kernel may refuse it.
     let _ = fs::write("/proc/sys/net/ipv4/ping_group_range", "0 0");
+    crate::netlink::limit_orphaned_connections();
     Ok(())
 }
 
