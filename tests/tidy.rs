@@ -19,10 +19,14 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("base/line", &[]),
     ("base/net", &["base/go"]),
     ("base/testkit", &[]),
-    ("etcd/bolt", &[]),
+    ("etcd/vfs", &[]),
+    ("etcd/bolt", &["etcd/vfs"]),
     ("etcd/wire", &[]),
-    ("etcd/wal", &["etcd/wire"]),
-    ("etcd/mvcc", &["base/line", "etcd/bolt", "etcd/wire"]),
+    ("etcd/wal", &["etcd/vfs", "etcd/wire"]),
+    (
+        "etcd/mvcc",
+        &["base/line", "etcd/bolt", "etcd/vfs", "etcd/wire"],
+    ),
     (
         "etcd/server",
         &[
@@ -31,6 +35,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "base/net",
             "etcd/bolt",
             "etcd/mvcc",
+            "etcd/vfs",
             "etcd/wal",
             "etcd/wire",
         ],

@@ -167,10 +167,12 @@ impl Store {
         let copied = remove_if_there(&new_path).and_then(|()| copy(&old, &new_path));
         if let Err(error) = copied {
             // Best-effort cleanup; the original error is the one to report.
-            let _ = std::fs::remove_file(&new_path);
+            let _ = vfs::fs().remove_file(&new_path);
             return Err(error);
         }
-        std::fs::rename(&new_path, &path).map_err(|e| no_defrag(&path, &e))?;
+        vfs::fs()
+            .rename(&new_path, &path)
+            .map_err(|e| no_defrag(&path, &e))?;
         // The log may be truncated based on the new file, so a crash must not bring the old one
         // back.
         sync_dir_of(&path)?;
@@ -188,17 +190,16 @@ impl Store {
 }
 
 fn sync_dir_of(path: &Path) -> Result<()> {
-    let dir = match path.parent() {
-        Some(dir) if dir != Path::new("") => dir,
-        _ => Path::new("."),
-    };
-    std::fs::File::open(dir)
-        .and_then(|dir| dir.sync_all())
-        .map_err(|e| Error::Damaged(format!("{}: could not be synced: {e}", dir.display())))
+    vfs::fs().sync_parent(path).map_err(|e| {
+        Error::Damaged(format!(
+            "{}: its directory could not be synced: {e}",
+            path.display()
+        ))
+    })
 }
 
 fn remove_if_there(path: &Path) -> Result<()> {
-    match std::fs::remove_file(path) {
+    match vfs::fs().remove_file(path) {
         Err(e) if e.kind() != std::io::ErrorKind::NotFound => Err(no_defrag(path, &e)),
         _ => Ok(()),
     }

@@ -14,6 +14,7 @@ mod network;
 mod progress;
 mod raft;
 mod rpc;
+mod rt;
 mod run;
 mod schema;
 pub mod server;

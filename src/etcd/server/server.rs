@@ -205,6 +205,7 @@ impl Server {
     pub async fn ready(&self) -> Result<(), EtcdError> {
         let mut ready = self.0.ready.subscribe();
         tokio::select! {
+            biased;
             reached = ready.wait_for(|ready| *ready) => reached.map(drop).map_err(|_| EtcdError::Stopped),
             () = self.0.stopping.cancelled() => Err(self.failure().unwrap_or(EtcdError::Stopped)),
         }

@@ -2,7 +2,6 @@
 
 use std::{
     collections::VecDeque,
-    fs::File,
     io::{BufReader, Read},
     path::{Path, PathBuf},
 };
@@ -51,7 +50,7 @@ pub(crate) struct Decoder {
 
 struct Open {
     path: PathBuf,
-    reader: BufReader<File>,
+    reader: BufReader<vfs::Cursor>,
     length: u64,
 }
 
@@ -97,11 +96,16 @@ impl Decoder {
             return Ok(false);
         };
         let path = self.dir.join(segment.file_name());
-        let file = File::open(&path).map_err(Error::io("open", &path))?;
-        let length = file.metadata().map_err(Error::io("look at", &path))?.len();
+        let file = vfs::fs()
+            .open(&path, vfs::Open::Read)
+            .map_err(Error::io("open", &path))?;
+        let length = file.size_bytes().map_err(Error::io("look at", &path))?;
         self.current = Some(Open {
             path,
-            reader: BufReader::with_capacity(128 * 1024, file),
+            reader: BufReader::with_capacity(
+                length.min(128 * 1024) as usize,
+                vfs::Cursor::new(file),
+            ),
             length,
         });
         self.offset = 0;
@@ -291,13 +295,7 @@ fn take(
 
 /// True if the directory holds a log.
 pub fn exists(dir: &Path) -> bool {
-    std::fs::read_dir(dir).is_ok_and(|entries| {
-        entries.flatten().any(|entry| {
-            Path::new(&entry.file_name())
-                .extension()
-                .is_some_and(|ext| ext == "wal")
-        })
-    })
+    files::list(dir).is_ok_and(|names| names.iter().any(|name| name.ends_with(".wal")))
 }
 
 /// Reads a log starting at a snapshot (`Snapshot::default()` is the beginning). Takes no lock and
@@ -365,10 +363,10 @@ pub fn repair(dir: &Path) -> Result<Option<PathBuf>> {
                 let mut broken = path.clone().into_os_string();
                 broken.push(".broken");
                 let broken = PathBuf::from(broken);
-                std::fs::copy(&path, &broken).map_err(Error::io("copy", &path))?;
+                files::copy(&path, &broken).map_err(Error::io("copy", &path))?;
                 file.set_len(decoder.offset)
                     .map_err(Error::io("truncate", &path))?;
-                file.sync_all().map_err(Error::io("sync", &path))?;
+                file.sync_data().map_err(Error::io("sync", &path))?;
                 return Ok(Some(path));
             }
             Err(error) => return Err(error),

@@ -8,10 +8,7 @@ use std::{collections::VecDeque, sync::atomic::Ordering, time::Duration};
 
 use prost::Message as _;
 use raft::{ProgressState, RawNode, SnapshotStatus, StateRole, eraftpb as lib};
-use tokio::{
-    sync::mpsc,
-    time::{MissedTickBehavior, interval},
-};
+use tokio::sync::mpsc;
 use wire::raftpb as pb;
 
 use super::{
@@ -20,6 +17,7 @@ use super::{
     events::{ApplyJob, Done, Event, Outlets, RaftStatus},
     memory::MemoryLog,
 };
+use crate::rt;
 use crate::{error::EtcdError, progress::Outcome};
 
 /// Maximum size of a batch of proposals, in bytes.
@@ -44,6 +42,7 @@ pub(crate) struct Driver {
     /// Proposals waiting for a leader, with their request IDs.
     waiting: VecDeque<(u64, lib::Entry)>,
     lead: u64,
+    election_jitter_ticks: usize,
     /// Entries up to here were committed before the start. A sole voter that has
     /// applied them needs no election timeout.
     campaign_after: Option<u64>,
@@ -69,6 +68,7 @@ impl Driver {
             in_flight: VecDeque::new(),
             waiting: VecDeque::new(),
             lead: 0,
+            election_jitter_ticks: 0,
             campaign_after,
             catchup_entries,
             compactable: 0,
@@ -76,29 +76,31 @@ impl Driver {
         }
     }
 
-    /// Runs until `stop` completes, or fails with a fatal error.
+    /// Runs until it is cancelled or fails with a fatal error.
     pub(crate) async fn run(
         mut self,
         mut events: mpsc::Receiver<Event>,
         mut done: mpsc::UnboundedReceiver<Done>,
         heartbeat: Duration,
-        stop: impl Future<Output = ()>,
     ) -> Result<(), EtcdError> {
-        let mut ticker = interval(heartbeat);
-        ticker.set_missed_tick_behavior(MissedTickBehavior::Skip);
-        tokio::pin!(stop);
+        let mut due = rt::now();
+        let mut ticker = std::pin::pin!(rt::sleep_until(due));
         self.advance()?;
         loop {
             tokio::select! {
                 biased;
-                () = &mut stop => return Ok(()),
                 Some(first) = done.recv() => {
                     self.finished(first)?;
                     while let Ok(next) = done.try_recv() {
                         self.finished(next)?;
                     }
                 }
-                _ = ticker.tick() => self.tick(),
+                () = &mut ticker => {
+                    // Missed ticks are skipped.
+                    due = (due + heartbeat).max(rt::now() + heartbeat / 2);
+                    ticker.set(rt::sleep_until(due));
+                    self.tick();
+                }
                 Some(first) = events.recv() => {
                     let mut batch = Vec::new();
                     self.handle(first, &mut batch);
@@ -121,9 +123,19 @@ impl Driver {
         // A follower whose disk is behind must not stand for election: raft relies on
         // a candidate's log being on the disk.
         if self.in_flight.is_empty() || self.node.raft.state == StateRole::Leader {
+            self.randomize_election_timeout();
             self.node.tick();
         }
         self.retry();
+    }
+
+    /// Overrides the timeout that raft draws from a generator that can't be seeded.
+    fn randomize_election_timeout(&mut self) {
+        let raft = &mut self.node.raft;
+        if raft.election_elapsed == 0 {
+            self.election_jitter_ticks = rt::random(0..raft.election_timeout() as u64) as usize;
+        }
+        raft.set_randomized_election_timeout(raft.election_timeout() + self.election_jitter_ticks);
     }
 
     /// Retries the queued proposals that still have a waiter.

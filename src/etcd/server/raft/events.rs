@@ -1,6 +1,6 @@
 //! The raft loop's inputs and outputs.
 
-use std::sync::{Arc, mpsc as blocking};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use raft::eraftpb as lib;
@@ -59,7 +59,7 @@ pub(crate) enum Done {
     /// Apply a configuration change to raft and return the resulting configuration.
     Change {
         change: pb::ConfChange,
-        reply: blocking::SyncSender<Result<pb::ConfState, String>>,
+        reply: oneshot::Sender<Result<pb::ConfState, String>>,
     },
     /// A fatal error in the WAL or the state machine.
     Failed(String),
@@ -83,8 +83,8 @@ pub(crate) struct RaftStatus {
 
 /// The raft loop's output channels.
 pub(crate) struct Outlets {
-    pub(crate) disk: blocking::Sender<Job>,
-    pub(crate) apply: blocking::Sender<ApplyJob>,
+    pub(crate) disk: mpsc::UnboundedSender<Job>,
+    pub(crate) apply: mpsc::UnboundedSender<ApplyJob>,
     /// (context, index) of read indexes.
     pub(crate) reads: mpsc::UnboundedSender<(u64, u64)>,
     pub(crate) transport: Arc<dyn Transport>,

@@ -2,18 +2,17 @@
 
 use std::{
     path::PathBuf,
-    sync::{
-        Arc,
-        atomic::Ordering,
-        mpsc::{Receiver, Sender, sync_channel},
-    },
+    sync::{Arc, atomic::Ordering},
     time::{Duration, Instant},
 };
 
 use mvcc::{ConfChanged, Store};
 use prost::Message as _;
 use raft::eraftpb as lib;
-use tokio::{runtime::Handle, sync::mpsc::UnboundedSender};
+use tokio::sync::{
+    mpsc::{UnboundedReceiver, UnboundedSender},
+    oneshot,
+};
 use wire::{
     etcdserverpb::{InternalRaftRequest, Request},
     raftpb as pb,
@@ -28,6 +27,7 @@ use super::{
     snapshots::{self, DbSource},
 };
 use crate::progress::Outcome;
+use crate::rt;
 use crate::{
     measures::{Took, While, measures},
     raft::{
@@ -51,17 +51,16 @@ pub(crate) struct Applier {
     pub(crate) server: Server,
     pub(crate) applied: Applied,
     pub(crate) done: UnboundedSender<Done>,
-    pub(crate) disk: Sender<Job>,
-    pub(crate) runtime: Handle,
+    pub(crate) disk: UnboundedSender<Job>,
     pub(crate) db_path: PathBuf,
 }
 
 impl Applier {
     /// Runs until the raft loop drops the sender. A fatal error stops the member.
-    pub(crate) fn run(mut self, jobs: &Receiver<ApplyJob>) {
-        while let Ok(job) = jobs.recv() {
+    pub(crate) async fn run(mut self, mut jobs: UnboundedReceiver<ApplyJob>) {
+        while let Some(job) = jobs.recv().await {
             let outcome = match job {
-                ApplyJob::Entries(entries) => self.entries(entries),
+                ApplyJob::Entries(entries) => self.entries(entries).await,
                 ApplyJob::Install(snapshot) => self.install(snapshot),
                 ApplyJob::SendSnapshot(message) => self.send_snapshot(message),
             };
@@ -77,7 +76,7 @@ impl Applier {
         self.server.store()
     }
 
-    fn entries(&mut self, entries: Vec<lib::Entry>) -> Result<(), EtcdError> {
+    async fn entries(&mut self, entries: Vec<lib::Entry>) -> Result<(), EtcdError> {
         for entry in entries {
             // After a snapshot was installed, raft may name entries that it covers.
             if entry.index <= self.applied.index {
@@ -85,7 +84,7 @@ impl Applier {
             }
             match entry.get_entry_type() {
                 lib::EntryType::EntryNormal => self.normal(&entry)?,
-                lib::EntryType::EntryConfChange => self.change(&entry)?,
+                lib::EntryType::EntryConfChange => self.change(&entry).await?,
                 lib::EntryType::EntryConfChangeV2 => {
                     return Err(EtcdError::Storage(format!(
                         "log entry {} is of a type that etcd 3.5 never writes: EntryConfChangeV2",
@@ -214,14 +213,14 @@ impl Applier {
         crate::warn!("etcdserver/server.go:2345", "message exceeded backend quota; raising alarm",
             "quota-size-bytes" => self.server.0.config.quota_backend_bytes);
         let server = self.server.clone();
-        self.runtime.spawn(async move {
+        rt::spawn(async move {
             server.raise_nospace().await;
             server.0.waiters.tell(id, Outcome::Applied(result));
         });
         Ok(())
     }
 
-    fn change(&mut self, entry: &lib::Entry) -> Result<(), EtcdError> {
+    async fn change(&mut self, entry: &lib::Entry) -> Result<(), EtcdError> {
         let (index, term) = (entry.index, entry.term);
         let change = pb::ConfChange::decode(convert::data_of(entry).clone()).map_err(|error| {
             EtcdError::Storage(format!("log entry {index} can't be read: {error}"))
@@ -234,14 +233,14 @@ impl Applier {
                 .tell(change.id, Outcome::Changed(Err(error)));
             return Ok(());
         }
-        let (reply, answer) = sync_channel(1);
+        let (reply, answer) = oneshot::channel();
         let asked = Done::Change {
             change: change.clone(),
             reply,
         };
         let gone = || EtcdError::Stopped;
         self.done.send(asked).map_err(|_| gone())?;
-        self.applied.conf_state = answer.recv().map_err(|_| gone())?.map_err(|error| {
+        self.applied.conf_state = answer.await.map_err(|_| gone())?.map_err(|error| {
             EtcdError::Storage(format!("log entry {index} can't be applied: {error}"))
         })?;
         let before = self.store().membership();
@@ -272,8 +271,8 @@ impl Applier {
             ConfChanged::Removed(id) if id == own => {
                 // Others must still hear that the removal is committed.
                 let server = self.server.clone();
-                self.runtime.spawn(async move {
-                    tokio::time::sleep(Duration::from_secs(1)).await;
+                rt::spawn(async move {
+                    rt::sleep(Duration::from_secs(1)).await;
                     server.fail(EtcdError::Removed);
                 });
             }
@@ -305,7 +304,8 @@ impl Applier {
             .snapshotter
             .db_path(metadata.index)
             .map_err(|error| trouble("failed to find database snapshot file", &error))?;
-        std::fs::rename(&path, &self.db_path)
+        vfs::fs()
+            .rename(&path, &self.db_path)
             .map_err(|error| trouble("failed to rename database snapshot file", &error))?;
         let db = bolt::Db::open(&self.db_path, self.server.0.bolt_options.clone())
             .map_err(|error| trouble("database file", &error))?;

@@ -1,15 +1,13 @@
 //! Background tasks: commits, compaction, lease expiry, publishing the member's attributes and
 //! deciding the cluster version.
 
-use std::{
-    sync::mpsc::{Receiver, RecvTimeoutError},
-    time::Duration,
-};
+use std::time::Duration;
 
 use wire::etcdserverpb::{self as pb, Request};
 
 use super::{AutoCompaction, Caller, EtcdError, Server, VERSION};
 use crate::measures::measures;
+use crate::rt;
 
 /// How often expired leases are looked for, and how many are revoked at once
 /// (`lease/lessor.go`).
@@ -28,19 +26,16 @@ const COMPACTION_PAUSE: Duration = Duration::from_millis(10);
 const WATCH_INTERVAL: Duration = Duration::from_millis(100);
 
 impl Server {
-    /// The commit thread: commits the batch every `interval`, and once more when the sender is
-    /// dropped.
-    pub(crate) fn commit_regularly(&self, interval: Duration, stop: &Receiver<()>) {
+    /// Commits the pending batch every `--backend-batch-interval`.
+    pub(crate) async fn commit_regularly(self) {
+        let interval = match self.0.config.backend_batch_interval {
+            Duration::ZERO => Duration::from_millis(100),
+            interval => interval,
+        };
         loop {
-            let last = match stop.recv_timeout(interval) {
-                Err(RecvTimeoutError::Timeout) => false,
-                Ok(()) | Err(RecvTimeoutError::Disconnected) => true,
-            };
-            if let Err(error) = commit(&self.0.store) {
-                return self.fail(error.into());
-            }
-            if last {
-                return;
+            rt::sleep(interval).await;
+            if let Err(error) = self.blocking(|store| commit(store)).await {
+                return self.fail(error);
             }
         }
     }
@@ -60,7 +55,7 @@ impl Server {
                     Ok(_) => {
                         // This series counts milliseconds where others count seconds.
                         measures().compaction_pause.observe(step.elapsed() * 1000);
-                        tokio::time::sleep(pause).await;
+                        rt::sleep(pause).await;
                     }
                     Err(error) => return self.fail(error),
                 }
@@ -78,8 +73,8 @@ impl Server {
     pub(crate) async fn feed_watches(self) {
         loop {
             match self.blocking(|store| store.watch_sync_step()).await {
-                Ok(true) => tokio::task::yield_now().await,
-                Ok(false) => tokio::time::sleep(WATCH_INTERVAL).await,
+                Ok(true) => rt::yield_now().await,
+                Ok(false) => rt::sleep(WATCH_INTERVAL).await,
                 Err(error) => return self.fail(error),
             }
         }
@@ -88,7 +83,7 @@ impl Server {
     /// On the leader, proposes the revocation of expired leases.
     pub(crate) async fn expire_leases(self) {
         loop {
-            tokio::time::sleep(LEASE_INTERVAL).await;
+            rt::sleep(LEASE_INTERVAL).await;
             if !self.0.store.lease_is_primary() || !self.is_leader() {
                 continue;
             }
@@ -109,10 +104,10 @@ impl Server {
 
     async fn revoke(&self, expired: Vec<i64>) {
         for some in expired.chunks(LEASES_AT_ONCE) {
-            let mut revoking = tokio::task::JoinSet::new();
+            let mut revoking = Vec::new();
             for &id in some {
                 let server = self.clone();
-                revoking.spawn(async move {
+                revoking.push(async move {
                     let revoked = server
                         .lease_revoke(&Caller::member(), pb::LeaseRevokeRequest { id })
                         .await;
@@ -122,7 +117,7 @@ impl Server {
                     }
                 });
             }
-            revoking.join_all().await;
+            futures_util::future::join_all(revoking).await;
         }
     }
 
@@ -171,8 +166,9 @@ impl Server {
         first_commits.mark_changed();
         loop {
             tokio::select! {
+                biased;
                 _ = first_commits.changed() => {}
-                () = tokio::time::sleep(VERSION_INTERVAL) => {}
+                () = rt::sleep(VERSION_INTERVAL) => {}
             }
             if !self.is_leader() {
                 continue;
@@ -242,7 +238,7 @@ impl Server {
             AutoCompaction::Revision(keep) => {
                 // v3compactor/revision.go: every five minutes.
                 loop {
-                    tokio::time::sleep(Duration::from_secs(300)).await;
+                    rt::sleep(Duration::from_secs(300)).await;
                     self.auto_compact_to(self.0.store.revision() - keep).await;
                 }
             }
@@ -253,18 +249,18 @@ impl Server {
                 let pause = cycle / 10;
                 let keep = (period.as_secs_f64() / pause.as_secs_f64()).round() as usize + 1;
                 let mut samples = std::collections::VecDeque::new();
-                let mut since = tokio::time::Instant::now();
+                let mut since = rt::now();
                 let mut wait = period;
                 loop {
                     samples.push_back(self.0.store.revision());
                     if samples.len() > keep {
                         samples.pop_front();
                     }
-                    tokio::time::sleep(pause).await;
-                    if since.elapsed() < wait {
+                    rt::sleep(pause).await;
+                    if rt::now() - since < wait {
                         continue;
                     }
-                    since = tokio::time::Instant::now();
+                    since = rt::now();
                     wait = cycle;
                     if let Some(&revision) = samples.front() {
                         self.auto_compact_to(revision).await;

@@ -5,8 +5,6 @@ mod initial;
 mod restart;
 
 use std::{
-    fs::{self, DirBuilder},
-    os::unix::fs::{DirBuilderExt as _, MetadataExt as _},
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -14,6 +12,7 @@ use std::{
 use mvcc::Member;
 use prost::Message as _;
 use raft::eraftpb::Entry;
+use vfs::{Open, fs};
 use wal::{Snapshotter, Wal};
 use wire::{
     etcdserverpb::Metadata,
@@ -23,6 +22,7 @@ use wire::{
 
 use super::{ClusterState, Config, EtcdError, Identity, PeerClient, apply::Applied};
 use crate::raft::{convert, memory::MemoryLog};
+use crate::rt;
 
 pub(crate) use backend::Backend;
 use initial::{Initial, cluster_id};
@@ -95,10 +95,11 @@ async fn open(
     work: impl FnOnce() -> Result<Boot, EtcdError> + Send + 'static,
 ) -> Result<Boot, EtcdError> {
     const PATIENCE: Duration = Duration::from_secs(10);
-    let mut opening = tokio::task::spawn_blocking(work);
+    let mut opening = std::pin::pin!(rt::blocking(work));
     let opened = tokio::select! {
+        biased;
         opened = &mut opening => opened,
-        () = tokio::time::sleep(PATIENCE) => {
+        () = rt::sleep(PATIENCE) => {
             crate::info!("etcdserver/backend.go:85",
                 "db file is flocked by another process, or taking too long",
                 "path" => db.display().to_string(),
@@ -133,28 +134,28 @@ impl Paths {
 /// `client/pkg/fileutil/fileutil.go`, 3.5.16.
 fn warn_of_access(path: &Path) {
     const PRIVATE: u32 = 0o700;
-    let Ok(found) = fs::metadata(path) else {
+    let Ok(found) = fs().metadata(path) else {
         return;
     };
-    if found.mode() & 0o777 == PRIVATE {
+    if found.mode & 0o777 == PRIVATE {
         return;
     }
     let error = format!(
         "directory {:?} exist, but the permission is {:?}. The recommended permission is \
          \"-rwx------\" to prevent possible unprivileged access to the data",
         path.display().to_string(),
-        go::directory_mode(found.mode()),
+        go::directory_mode(found.mode),
     );
     crate::warn!("fileutil/fileutil.go:53", "check file permission", "error" => error);
 }
 
 fn make_dir(path: &Path) -> std::io::Result<()> {
     warn_of_access(path);
-    DirBuilder::new().recursive(true).mode(0o700).create(path)?;
+    fs().create_dir_all(path)?;
     // Like etcd, detect an unwritable directory early.
     let probe = path.join(".touch");
-    fs::write(&probe, "")?;
-    fs::remove_file(probe)
+    fs().open(&probe, Open::Truncate(0o600))?;
+    fs().remove_file(&probe)
 }
 
 fn storage(error: wal::Error) -> EtcdError {
@@ -178,7 +179,7 @@ fn is_stillborn(config: &Config, paths: &Paths) -> Result<bool, EtcdError> {
     if !contents.entries.is_empty() || contents.hard_state != HardState::default() {
         return Ok(false);
     }
-    fs::remove_dir_all(&paths.wal).map_err(|error| {
+    fs().remove_dir_all(&paths.wal).map_err(|error| {
         start_error(format!(
             "cannot remove the empty log {}: {error}",
             paths.wal.display()
@@ -262,7 +263,7 @@ fn fresh(
 fn wal_options(config: &Config) -> wal::Options {
     wal::Options {
         sync: !config.unsafe_no_fsync,
-        ..wal::Options::default()
+        segment_bytes: config.wal_segment_bytes,
     }
 }
 

@@ -57,6 +57,8 @@ pub struct Config {
     pub max_snapshots: usize,
     /// `--max-wals`; 0 keeps all.
     pub max_wals: usize,
+    /// The size at which the log moves on to a new file. No flag sets it.
+    pub wal_segment_bytes: u64,
     /// `--quota-backend-bytes`; 0 is etcd's 2 GiB, negative switches the quota off.
     pub quota_backend_bytes: i64,
     /// `--backend-batch-interval`; zero is etcd's 100 ms.
@@ -131,6 +133,7 @@ impl Default for Config {
             snapshot_catchup_entries: 5000,
             max_snapshots: 5,
             max_wals: 5,
+            wal_segment_bytes: wal::SEGMENT_BYTES,
             quota_backend_bytes: 0,
             backend_batch_interval: Duration::ZERO,
             backend_batch_limit: 0,

@@ -8,6 +8,7 @@ use serde::Deserialize;
 use wire::etcdserverpb::{AlarmRequest, AlarmType, alarm_request::AlarmAction};
 
 use super::{Caller, EtcdError, Server};
+use crate::rt;
 
 /// A peer's response. Go omits zero values.
 #[derive(Default, Deserialize)]
@@ -160,7 +161,7 @@ impl Server {
             "local-member-id" => format!("{:x}", self.id()),
             "interval" => format!("{}s", interval.as_secs()));
         loop {
-            tokio::time::sleep(interval).await;
+            rt::sleep(interval).await;
             if !self.is_leader() {
                 continue;
             }

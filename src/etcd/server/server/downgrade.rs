@@ -11,6 +11,7 @@ use wire::{
 };
 
 use super::{Caller, EtcdError, Server};
+use crate::rt;
 
 /// A cluster version: major and minor.
 type Version = (i64, i64);
@@ -75,14 +76,15 @@ impl Server {
         &self,
         set: DowngradeInfoSetRequest,
     ) -> Result<DowngradeResponse, EtcdError> {
-        let until = tokio::time::Instant::now() + self.request_timeout();
+        let until = rt::now() + self.request_timeout();
         let request = InternalRaftRequest {
             downgrade_info_set: Some(set),
             ..Default::default()
         };
         self.propose(&Caller::nobody(), request).await?;
         tokio::select! {
-            () = tokio::time::sleep_until(until) => Err(EtcdError::Timeout),
+            biased;
+            () = rt::sleep_until(until) => Err(EtcdError::Timeout),
             () = self.0.stopping.cancelled() => Err(EtcdError::Stopped),
         }
     }
@@ -94,7 +96,7 @@ impl Server {
             return;
         }
         loop {
-            tokio::time::sleep(period).await;
+            rt::sleep(period).await;
             let downgrade = self.membership().downgrade.clone();
             if !self.is_leader() || !downgrade.enabled {
                 continue;

@@ -8,6 +8,7 @@ use wire::raftpb::{Message, MessageType};
 
 use super::{BoxFuture, EtcdError, IncomingSnapshot, Inner, RaftInbox};
 use crate::raft::events::Event;
+use crate::rt;
 
 /// How long the log is kept after a snapshot was sent, for the follower to catch up
 /// from there (`releaseDelayAfterSnapshot`).
@@ -23,12 +24,10 @@ impl Inbox {
         let Some(inner) = self.0.upgrade() else {
             return;
         };
-        if let Err(TrySendError::Full(event)) = inner.inbox.try_send(event)
-            && let Ok(runtime) = tokio::runtime::Handle::try_current()
-        {
+        if let Err(TrySendError::Full(event)) = inner.inbox.try_send(event) {
             let inbox = inner.inbox.clone();
             // If it is closed the member has stopped.
-            runtime.spawn(async move { inbox.send(event).await });
+            rt::spawn(async move { drop(inbox.send(event).await) });
         }
     }
 }
@@ -82,16 +81,12 @@ impl RaftInbox for Inbox {
             return;
         };
         let progress = inner.progress.clone();
-        let release = move || {
+        rt::spawn(async move {
+            if ok {
+                rt::sleep(RELEASE_DELAY).await;
+            }
             progress.snapshots_in_flight.fetch_sub(1, Ordering::Relaxed);
-        };
-        match tokio::runtime::Handle::try_current() {
-            Ok(runtime) if ok => drop(runtime.spawn(async move {
-                tokio::time::sleep(RELEASE_DELAY).await;
-                release();
-            })),
-            _ => release(),
-        }
+        });
     }
 
     fn receive_snapshot(&self, index: u64) -> io::Result<Box<dyn IncomingSnapshot>> {

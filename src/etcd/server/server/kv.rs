@@ -15,6 +15,7 @@ use wire::{
 
 use super::{Caller, EtcdError, Server};
 use crate::progress::{Outcome, Waiter};
+use crate::rt;
 use crate::{
     log,
     measures::{Took, While, measures},
@@ -170,7 +171,8 @@ impl Server {
             .is_some_and(|pending| pending <= revision)
         {
             tokio::select! {
-                () = tokio::time::sleep(Duration::from_millis(10)) => {}
+                biased;
+                () = rt::sleep(Duration::from_millis(10)) => {}
                 () = self.0.stopping.cancelled() => return Err(EtcdError::Stopped),
             }
         }
@@ -183,6 +185,7 @@ impl Server {
         let (sender, receiver) = tokio::sync::oneshot::channel();
         self.0.reads.send(sender).map_err(|_| EtcdError::Stopped)?;
         tokio::select! {
+            biased;
             answer = receiver => answer.map_err(|_| EtcdError::Stopped)?,
             () = self.0.stopping.cancelled() => Err(EtcdError::Stopped),
         }
@@ -194,7 +197,7 @@ impl Server {
         work: impl FnOnce(&Arc<mvcc::Store>) -> mvcc::Result<T> + Send + 'static,
     ) -> Result<T, EtcdError> {
         let store = self.0.store.clone();
-        match tokio::task::spawn_blocking(move || work(&store)).await {
+        match rt::blocking(move || work(&store)).await {
             Ok(result) => Ok(result?),
             Err(error) => Err(EtcdError::of_task(error)),
         }
@@ -209,7 +212,7 @@ impl Server {
     ) -> Result<Response, EtcdError> {
         if !self.0.store.within_quota(mvcc::request_cost(&request)) {
             let server = self.clone();
-            tokio::spawn(async move { server.raise_nospace().await });
+            rt::spawn(async move { server.raise_nospace().await });
             return Err(EtcdError::NoSpace);
         }
         self.propose(caller, request).await
@@ -292,8 +295,9 @@ impl Server {
             (&mut waiter.receiver).await.map_err(|_| EtcdError::Stopped)
         };
         let outcome = tokio::select! {
+            biased;
             outcome = waiting => outcome,
-            () = tokio::time::sleep(self.request_timeout()) => Err(self.timeout_error(started)),
+            () = rt::sleep(self.request_timeout()) => Err(self.timeout_error(started)),
             () = self.0.stopping.cancelled() => Err(EtcdError::Stopped),
         };
         if !matches!(outcome, Ok(Outcome::Applied(_) | Outcome::Changed(_))) {

@@ -1,13 +1,13 @@
 //! Leases. Grants and revocations go through the log; renewals only to the leader.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use mvcc::{Renewed, Response};
-use tokio::time::Instant;
 use wire::etcdserverpb::{self as pb, InternalRaftRequest};
 
 use super::{Caller, EtcdError, Server};
 use crate::measures::measures;
+use crate::rt;
 
 /// How long a renewal waits for the log to be applied (`v3_server.go`, `applyTimeout`).
 const APPLY_TIMEOUT: Duration = Duration::from_secs(1);
@@ -62,8 +62,8 @@ impl Server {
                 answer => return answer,
             }
         }
-        let deadline = Instant::now() + self.request_timeout();
-        while Instant::now() < deadline {
+        let deadline = rt::now() + self.request_timeout();
+        while rt::now() < deadline {
             for url in self.wait_leader(deadline).await? {
                 match self
                     .0
@@ -78,7 +78,7 @@ impl Server {
                     Err(_) => {}
                 }
             }
-            tokio::time::sleep(Duration::from_millis(50)).await;
+            rt::sleep(Duration::from_millis(50)).await;
         }
         Err(EtcdError::Timeout)
     }
@@ -107,7 +107,8 @@ impl Server {
                 }
                 // The lease has expired and is being revoked, so the renewal must not succeed.
                 Renewed::Expiring => tokio::select! {
-                    () = tokio::time::sleep(Duration::from_millis(50)) => {}
+                    biased;
+                    () = rt::sleep(Duration::from_millis(50)) => {}
                     () = self.0.stopping.cancelled() => return Err(EtcdError::Stopped),
                 },
             }
@@ -154,8 +155,8 @@ impl Server {
         if self.is_leader() {
             return self.lease_time_to_live_local(request).await;
         }
-        let deadline = Instant::now() + self.request_timeout();
-        while Instant::now() < deadline {
+        let deadline = rt::now() + self.request_timeout();
+        while rt::now() < deadline {
             for url in self.wait_leader(deadline).await? {
                 let asked = self
                     .0
@@ -172,7 +173,7 @@ impl Server {
                     Err(_) => {}
                 }
             }
-            tokio::time::sleep(Duration::from_millis(50)).await;
+            rt::sleep(Duration::from_millis(50)).await;
         }
         Err(EtcdError::Timeout)
     }
@@ -212,10 +213,11 @@ impl Server {
         let wanted = self.0.progress.committed();
         let mut applied = self.0.progress.applied.subscribe();
         tokio::select! {
+            biased;
             reached = applied.wait_for(|applied| *applied >= wanted) => {
                 reached.map(drop).map_err(|_| EtcdError::Stopped)
             }
-            () = tokio::time::sleep(APPLY_TIMEOUT) => Err(EtcdError::TimeoutWaitAppliedIndex),
+            () = rt::sleep(APPLY_TIMEOUT) => Err(EtcdError::TimeoutWaitAppliedIndex),
             () = self.0.stopping.cancelled() => Err(EtcdError::Stopped),
         }
     }
@@ -231,7 +233,7 @@ impl Server {
         if ticked + threshold > self.0.clock.monotonic() {
             return true;
         }
-        let read = tokio::time::timeout(self.request_timeout(), self.linearizable_read_notify());
+        let read = rt::timeout(self.request_timeout(), self.linearizable_read_notify());
         matches!(read.await, Ok(Ok(()))) && self.is_leader()
     }
 
@@ -242,8 +244,9 @@ impl Server {
                 return Ok(leader.peer_urls.clone());
             }
             tokio::select! {
-                () = tokio::time::sleep(Duration::from_millis(self.0.config.election_ms)) => {}
-                () = tokio::time::sleep_until(deadline) => return Err(EtcdError::NoLeader),
+                biased;
+                () = rt::sleep(Duration::from_millis(self.0.config.election_ms)) => {}
+                () = rt::sleep_until(deadline) => return Err(EtcdError::NoLeader),
                 () = self.0.stopping.cancelled() => return Err(EtcdError::Stopped),
             }
         }

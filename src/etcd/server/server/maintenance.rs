@@ -9,6 +9,7 @@ use mvcc::{Response, Store};
 use wire::etcdserverpb::{self as pb, AlarmType, InternalRaftRequest};
 
 use super::{Caller, EtcdError, Server, VERSION};
+use crate::rt;
 use crate::{
     measures::{While, measures, timed},
     raft::events::Event,
@@ -125,7 +126,7 @@ impl Server {
         let mut lead = self.0.progress.lead.subscribe();
         self.send(Event::TransferLeader { target }).await?;
         let moved = lead.wait_for(|lead| *lead == target);
-        match tokio::time::timeout(self.request_timeout(), moved).await {
+        match rt::timeout(self.request_timeout(), moved).await {
             Ok(Ok(_)) => {
                 crate::info!("etcdserver/server.go:1520", "leadership transfer finished",
                     "local-member-id" => id,
@@ -177,10 +178,11 @@ impl Server {
         // Stop waiting if the target goes down too, as happens when the whole cluster stops.
         let gone = async {
             while transport.active_since(id).is_some() {
-                tokio::time::sleep(Duration::from_millis(20)).await;
+                rt::sleep(Duration::from_millis(20)).await;
             }
         };
         tokio::select! {
+            biased;
             // The others elect someone anyway if this fails.
             moved = self.move_leader(id) => if let Err(error) = moved {
                 self.log_failed_transfer(&error);

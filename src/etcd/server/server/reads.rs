@@ -2,14 +2,12 @@
 
 use std::{sync::Arc, time::Duration};
 
-use tokio::{
-    sync::{mpsc, oneshot},
-    time::{Instant, sleep_until},
-};
+use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
 use super::EtcdError;
 use crate::progress::{Progress, RequestIds};
+use crate::rt;
 use crate::{measures::measures, raft::events::Event};
 
 /// Retry interval for an unanswered read index request (`readIndexRetryTime`).
@@ -33,6 +31,7 @@ impl Reads {
     pub(crate) async fn run(mut self) {
         let stopping = self.stopping.clone();
         tokio::select! {
+            biased;
             () = stopping.cancelled() => {}
             () = self.answer_all() => {}
         }
@@ -70,13 +69,13 @@ impl Reads {
         let id = self.ids.next();
         let mut leaders = self.progress.leaders.subscribe();
         let mut first_commits = self.progress.first_commits.subscribe();
-        let deadline = Instant::now() + self.timeout;
+        let deadline = rt::now() + self.timeout;
         loop {
             self.inbox
                 .send(Event::ReadIndex { context: id })
                 .await
                 .map_err(|_| EtcdError::Stopped)?;
-            let retry = Instant::now() + RETRY;
+            let retry = rt::now() + RETRY;
             loop {
                 tokio::select! {
                     biased;
@@ -89,11 +88,11 @@ impl Reads {
                     _ = leaders.changed() => return Err(EtcdError::LeaderChanged),
                     // A new leader can't answer before an entry of its term is committed.
                     _ = first_commits.changed() => break,
-                    () = sleep_until(deadline) => {
+                    () = rt::sleep_until(deadline) => {
                         measures().slow_reads.inc();
                         return Err(EtcdError::Timeout);
                     }
-                    () = sleep_until(retry) => {
+                    () = rt::sleep_until(retry) => {
                         crate::warn!("etcdserver/v3_server.go:892",
                             "waiting for ReadIndex response took too long, retrying",
                             "sent-request-id" => id, "retry-timeout" => "500ms");

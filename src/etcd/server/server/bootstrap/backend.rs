@@ -1,7 +1,7 @@
 //! Opens or creates a member's database, or recovers it from a leader's snapshot
 //! (`etcdserver/backend.go`).
 
-use std::{cell::RefCell, fs, path::Path, sync::Arc, time::Instant};
+use std::{cell::RefCell, path::Path, sync::Arc, time::Instant};
 
 use mvcc::Store;
 use wal::Snapshotter;
@@ -136,7 +136,7 @@ fn take_over(paths: &Paths, snapshotter: &Snapshotter, snapshot: u64) -> Result<
             came.display()
         )));
     }
-    fs::rename(&came, &paths.db).map_err(|error| {
+    vfs::fs().rename(&came, &paths.db).map_err(|error| {
         lost(format!(
             "failed to rename database snapshot file ({})",
             go::errno(&error)
@@ -146,7 +146,10 @@ fn take_over(paths: &Paths, snapshotter: &Snapshotter, snapshot: u64) -> Result<
 
 /// Reads a database's consistent index without modifying it; 0 if there is none.
 fn index_of(path: &Path) -> Result<u64, EtcdError> {
-    if fs::metadata(path).is_ok_and(|file| file.len() == 0) || !path.exists() {
+    if !vfs::fs()
+        .metadata(path)
+        .is_ok_and(|file| file.size_bytes > 0)
+    {
         return Ok(0);
     }
     let options = bolt::Options {

@@ -121,15 +121,7 @@ impl Transport for MemoryTransport {
     fn send_snapshot(&self, message: Message, db: Box<dyn SnapshotSource>) {
         let network = self.network.clone();
         let own = self.id;
-        tokio::runtime::Handle::try_current().map_or_else(
-            // Called on the apply thread, which is outside of the runtime.
-            |_| {
-                drop(std::thread::spawn(move || {
-                    deliver(&network, own, message, db)
-                }))
-            },
-            |runtime| drop(runtime.spawn_blocking(|| ())),
-        );
+        tokio::task::spawn_blocking(move || deliver(&network, own, message, db));
     }
 
     fn add_peer(&self, _: u64, _: Vec<String>) {}
