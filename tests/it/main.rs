@@ -1,6 +1,7 @@
 //! Integration tests that span several crates: the program as people use it, compared with Google's
 //! programs, run in namespaces, interrupted and killed.
 
+mod apiserver_conformance;
 mod apiserver_kubectl;
 mod book_commands;
 mod control_plane_behaviour;
