@@ -21,7 +21,7 @@ pub struct Config {
     pub min_lease_ttl: i64,
     /// How many writes may accumulate before [`Applied::batch_full`] is set. 0 means 10 000.
     pub batch_limit: usize,
-    /// How many revisions one [`crate::Store::compact_step`] looks at. 0 means 1000.
+    /// How many revisions one [`crate::Store::compact_step`] looks at. 0 means 4000.
     pub compaction_batch: usize,
     /// How often a long lease's remaining TTL is checkpointed to the log, in milliseconds. `None`
     /// (etcd's default) disables checkpoints.

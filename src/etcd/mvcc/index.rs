@@ -53,15 +53,10 @@ pub(crate) struct Index {
 }
 
 impl Index {
-    pub(crate) fn put(&mut self, key: &[u8], rev: Rev) {
-        match self.keys.get_mut(key) {
-            Some(history) => history.put(rev),
-            None => {
-                let mut history = KeyIndex::default();
-                history.put(rev);
-                self.keys.insert(key.into(), history);
-            }
-        }
+    /// Records a put and returns the key's new state.
+    pub(crate) fn put(&mut self, key: &[u8], rev: Rev) -> Seen {
+        // Copying the key is cheaper than searching a large tree twice.
+        self.keys.entry(key.into()).or_default().put(rev)
     }
 
     /// How many keys are known.
@@ -76,13 +71,12 @@ impl Index {
 
     /// Loads a stored put. Must be called in revision order.
     pub(crate) fn restore_put(&mut self, key: &[u8], created: i64, rev: Rev, version: i64) {
-        match self.keys.get_mut(key) {
-            Some(history) => history.put(rev),
-            None => {
-                let history = KeyIndex::restored(created, rev, version);
-                self.keys.insert(key.into(), history);
-            }
-        }
+        self.keys
+            .entry(key.into())
+            .and_modify(|history| {
+                history.put(rev);
+            })
+            .or_insert_with(|| KeyIndex::restored(created, rev, version));
     }
 
     pub(crate) fn get(&self, key: &[u8], at: i64) -> Option<Seen> {

@@ -76,8 +76,13 @@ impl KeyIndex {
         }
     }
 
-    pub(crate) fn put(&mut self, rev: Rev) {
+    pub(crate) fn put(&mut self, rev: Rev) -> Seen {
         self.last.push(rev);
+        Seen {
+            modified: rev,
+            created: self.last.created,
+            version: self.last.version,
+        }
     }
 
     /// Ends the generation; false if the key does not exist.

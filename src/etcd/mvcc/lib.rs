@@ -61,4 +61,4 @@ pub use open::consistent_index;
 pub use quota::{DEFAULT_QUOTA, is_read_only, is_serializable, request_cost};
 pub use store::Store;
 pub use tally::Operations;
-pub use watch::{Wake, WatchEvents, WatchStream};
+pub use watch::{SharedEvents, Wake, WatchEvents, WatchStream};

@@ -7,7 +7,9 @@ use crate::compaction::{Job, Phase};
 use crate::revision::Rev;
 use crate::{Error, Result, Store, bucket};
 
-const DEFAULT_COMPACTION_BATCH: usize = 1000;
+/// Revisions per step. etcd takes 1000, because its steps block writes. Ours don't, and larger steps
+/// mean fewer syncs that compete with the WAL's.
+const DEFAULT_COMPACTION_BATCH: usize = 4000;
 /// Number of index keys to compact before releasing the lock.
 const INDEX_BATCH: usize = 4096;
 /// Number of pairs per defragmentation transaction.
@@ -113,10 +115,10 @@ impl Store {
         };
         // Scheduling the compaction forced a commit, so all affected revisions are on disk.
         let disk = self.state.read().view.disk.clone();
-        let mut dead: Vec<bytes::Bytes> = Vec::new();
+        let mut dead: Vec<Vec<u8>> = Vec::new();
         let (mut seen, mut last) = (0, from);
         if let Some(keys) = disk.bucket(bucket::KEY)? {
-            let mut cursor = keys.cursor();
+            let mut cursor = keys.scan();
             let mut pair = cursor.seek(&from.put_key())?;
             while let Some((key, value)) = pair
                 && seen < limit
@@ -128,7 +130,7 @@ impl Store {
                 let value = value.unwrap_or_default();
                 job.hasher.add(rev, tombstone, &value, &job.keep);
                 if !job.keep.contains(rev) {
-                    dead.push(key);
+                    dead.push(key.to_vec());
                 }
                 (seen, last) = (seen + 1, rev);
                 pair = cursor.next()?;
@@ -225,7 +227,7 @@ fn copy(from: &bolt::Db, path: &Path) -> Result<()> {
         let Some(bucket) = source.bucket(&name)? else {
             continue;
         };
-        let mut cursor = bucket.cursor();
+        let mut cursor = bucket.scan();
         let mut pair = cursor.first()?;
         loop {
             let mut tx = to.begin_write()?;

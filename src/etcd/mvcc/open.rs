@@ -213,7 +213,7 @@ fn each(
     let Some(bucket) = tx.bucket(bucket)? else {
         return Ok(());
     };
-    let mut cursor = bucket.cursor();
+    let mut cursor = bucket.scan();
     let mut pair = cursor.first()?;
     while let Some((key, value)) = pair {
         f(&key, &value.unwrap_or_default())?;

@@ -72,7 +72,11 @@ impl Member {
     /// Waits for the first linearizable read.
     fn wait_until_ready(&mut self, log: &Path) -> Result<()> {
         let (start, request) = (Instant::now(), proto::get(0, false));
-        while self.connect(1).and_then(|mut client| client.call(proto::RANGE, &request)).is_err() {
+        while self
+            .connect(1)
+            .and_then(|mut client| client.call(proto::RANGE, &request))
+            .is_err()
+        {
             if self.process.try_wait()?.is_some() || start.elapsed() > Duration::from_secs(120) {
                 return Err(format!("etcd didn't start:\n{}", fs::read_to_string(log)?).into());
             }
@@ -116,7 +120,9 @@ impl Cluster {
             listeners.push(listener);
         }
         drop(listeners);
-        let peers: Vec<_> = (0..size).map(|at| format!("m{at}={}", url(ports[size + at]))).collect();
+        let peers: Vec<_> = (0..size)
+            .map(|at| format!("m{at}={}", url(ports[size + at])))
+            .collect();
         let log = |at: usize| dir.path().join(format!("m{at}.log"));
         let (start, mut members) = (Instant::now(), Vec::new());
         for at in 0..size {
@@ -124,14 +130,27 @@ impl Cluster {
             let process = program
                 .command("etcd")
                 .args(["--name", &name, "--initial-cluster", &peers.join(",")])
-                .args(["--listen-client-urls", &client, "--advertise-client-urls", &client])
-                .args(["--listen-peer-urls", &peer, "--initial-advertise-peer-urls", &peer])
+                .args([
+                    "--listen-client-urls",
+                    &client,
+                    "--advertise-client-urls",
+                    &client,
+                ])
+                .args([
+                    "--listen-peer-urls",
+                    &peer,
+                    "--initial-advertise-peer-urls",
+                    &peer,
+                ])
                 .args(["--quota-backend-bytes=8000000000", "--data-dir"])
                 .arg(dir.path().join(&name))
                 .args(flags)
                 .stderr(File::create(log(at))?)
                 .spawn()?;
-            members.push(Member { process, port: ports[at] });
+            members.push(Member {
+                process,
+                port: ports[at],
+            });
         }
         for (at, member) in members.iter_mut().enumerate() {
             member.wait_until_ready(&log(at))?;
@@ -139,10 +158,17 @@ impl Cluster {
         let startup_ms = start.elapsed().as_secs_f64() * 1e3;
         for at in 0..size {
             let status = members[at].connect(1)?.call(proto::STATUS, &[])?;
-            let (id, leader) = (proto::int(proto::bytes(&status, 1), 2), proto::int(&status, 4));
+            let (id, leader) = (
+                proto::int(proto::bytes(&status, 1), 2),
+                proto::int(&status, 4),
+            );
             if id == leader {
                 members.swap(0, at);
-                return Ok(Self { members, startup_ms, dir });
+                return Ok(Self {
+                    members,
+                    startup_ms,
+                    dir,
+                });
             }
         }
         Err("the cluster has no leader".into())

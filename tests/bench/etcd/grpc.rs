@@ -121,7 +121,8 @@ impl Sender {
     fn frame(&mut self, kind: u8, flags: u8, stream: u32, payload: &[u8]) {
         let [_, l0, l1, l2] = (payload.len() as u32).to_be_bytes();
         let [s0, s1, s2, s3] = stream.to_be_bytes();
-        self.output.extend_from_slice(&[l0, l1, l2, kind, flags, s0, s1, s2, s3]);
+        self.output
+            .extend_from_slice(&[l0, l1, l2, kind, flags, s0, s1, s2, s3]);
         self.output.extend_from_slice(payload);
     }
 }
@@ -269,7 +270,8 @@ impl Client {
             socket.set_nonblocking(true)?;
             let mut socket = TcpStream::from_std(socket);
             let interest = Interest::READABLE | Interest::WRITABLE;
-            poll.registry().register(&mut socket, Token(number), interest)?;
+            poll.registry()
+                .register(&mut socket, Token(number), interest)?;
             let mut sender = Sender {
                 number,
                 output: b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec(),
@@ -292,7 +294,12 @@ impl Client {
                 busy: false,
             });
         }
-        Ok(Self { timeout: Duration::from_secs(120), poll, connections, buffer: vec![0; 256 << 10] })
+        Ok(Self {
+            timeout: Duration::from_secs(120),
+            poll,
+            connections,
+            buffer: vec![0; 256 << 10],
+        })
     }
 
     /// Calls `on_response` for each connection, first with an empty response, until it returns
@@ -357,7 +364,10 @@ impl Client {
             }
             go_on
         })?;
-        Ok(Timings { seconds: start.elapsed().as_secs_f64(), latencies })
+        Ok(Timings {
+            seconds: start.elapsed().as_secs_f64(),
+            latencies,
+        })
     }
 }
 

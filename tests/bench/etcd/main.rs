@@ -64,7 +64,9 @@ fn parse(args: &[String]) -> Result<Options> {
         let mut value = || args.next().ok_or(format!("{flag} needs a value"));
         let positive = |text: &str| match text.parse::<f64>() {
             Ok(number) if number > 0.0 && number <= 1e6 => Ok(number),
-            _ => Err(format!("{flag} needs a positive number up to a million, not {text:?}")),
+            _ => Err(format!(
+                "{flag} needs a positive number up to a million, not {text:?}"
+            )),
         };
         match flag.as_str() {
             "--against" => options.theirs = Program(value()?.into()),
@@ -89,14 +91,25 @@ fn find(name: &str) -> Result<&'static Workload> {
     let all = || SHORT.iter().chain(LONG);
     all().find(|workload| workload.0 == name).ok_or_else(|| {
         let names: Vec<_> = all().map(|workload| workload.0).collect();
-        format!("unknown workload {name:?}; choose from {}", names.join(", ")).into()
+        format!(
+            "unknown workload {name:?}; choose from {}",
+            names.join(", ")
+        )
+        .into()
     })
 }
 
 fn run(options: &Options) -> Result<()> {
-    let Options { rounds, seconds, scale, .. } = *options;
+    let Options {
+        rounds,
+        seconds,
+        scale,
+        ..
+    } = *options;
     let shared = tempfile::tempdir()?;
-    println!("Median (minimum–maximum) of {rounds} rounds; rates over {seconds} s; scale {scale}.\n");
+    println!(
+        "Median (minimum–maximum) of {rounds} rounds; rates over {seconds} s; scale {scale}.\n"
+    );
     println!("| work | ours | theirs | ratio | target |\n|---|--:|--:|--:|---|");
     for (name, description, measure, rows) in &options.workloads {
         let mut samples = vec![[Vec::new(), Vec::new()]; rows.len()];

@@ -63,20 +63,34 @@ pub fn put(number: u64, value: &[u8]) -> Vec<u8> {
 }
 
 pub fn get(number: u64, serializable: bool) -> Vec<u8> {
-    message().bytes(1, &key(number)).int(7, serializable.into()).0
+    message()
+        .bytes(1, &key(number))
+        .int(7, serializable.into())
+        .0
 }
 
 /// Lists up to `limit` keys (0 for all), starting at `from`.
 pub fn list(from: &[u8], limit: u64) -> Vec<u8> {
-    message().bytes(1, from).bytes(2, PREFIX_END).int(3, limit).0
+    message()
+        .bytes(1, from)
+        .bytes(2, PREFIX_END)
+        .int(3, limit)
+        .0
 }
 
 /// An API server's update: put if the mod revision is as expected, or else get.
 pub fn update(number: u64, mod_revision: u64) -> Vec<u8> {
-    let compare = message().int(2, 2).bytes(3, &key(number)).int(6, mod_revision);
+    let compare = message()
+        .int(2, 2)
+        .bytes(3, &key(number))
+        .int(6, mod_revision);
     let success = message().bytes(2, &put(number, VALUE));
     let failure = message().bytes(1, &get(number, false));
-    message().bytes(1, &compare.0).bytes(2, &success.0).bytes(3, &failure.0).0
+    message()
+        .bytes(1, &compare.0)
+        .bytes(2, &success.0)
+        .bytes(3, &failure.0)
+        .0
 }
 
 fn varint(data: &[u8], at: &mut usize) -> u64 {

@@ -60,7 +60,10 @@ const fn synced(startup: f64) -> [(&'static str, Target); 5] {
     ]
 }
 
-const UNSYNCED: Rows = &[("puts/s", AtLeast(2.0)), ("leader's CPU per 100k puts, s", AtMost(0.5))];
+const UNSYNCED: Rows = &[
+    ("puts/s", AtLeast(2.0)),
+    ("leader's CPU per 100k puts, s", AtMost(0.5)),
+];
 const READS: Rows = &[
     ("linearizable reads/s", AtLeast(2.0)),
     ("leader's CPU per 100k of them, s", AtMost(0.5)),
@@ -77,8 +80,14 @@ const WATCHES: Rows = &[
     ("put to event p99 with 20 ms between puts, ms", AtMost(0.5)),
 ];
 const GAP: Rows = &[("longest gap between puts, ms", AtMost(0.8))];
-const MEMORY: Rows = &[("peak memory, MiB", AtMost(0.4)), ("anonymous memory at the end, MiB", AtMost(0.4))];
-const COMPACTION: Rows = &[("put p99 meanwhile, ms", AtMost(0.5)), ("duration, ms", AtMost(0.8))];
+const MEMORY: Rows = &[
+    ("peak memory, MiB", AtMost(0.4)),
+    ("anonymous memory at the end, MiB", AtMost(0.4)),
+];
+const COMPACTION: Rows = &[
+    ("put p99 meanwhile, ms", AtMost(0.5)),
+    ("duration, ms", AtMost(0.8)),
+];
 const RESTORE: Rows = &[
     ("restored and started, ms", AtMost(0.5)),
     ("restore alone, ms", AtMost(0.5)),

@@ -58,7 +58,9 @@ impl Run<'_> {
     }
 
     fn timed(&self, member: &Member, connections: usize, send: Send<'_>) -> Result<Timings> {
-        member.connect(connections)?.load(&|_, elapsed| elapsed < self.duration, send)
+        member
+            .connect(connections)?
+            .load(&|_, elapsed| elapsed < self.duration, send)
     }
 
     /// The request rate, and the server's CPU seconds per 100,000 requests.
@@ -79,9 +81,17 @@ impl Run<'_> {
         let cluster = Cluster::start(self.program, size, &[])?;
         let member = cluster.leader();
         let idle = memory_mib(&member.process, "VmHWM")?;
-        let mut one = member.connect(1)?.load(&|n, _| n < 200, &mut puts(10_000))?;
+        let mut one = member
+            .connect(1)?
+            .load(&|n, _| n < 200, &mut puts(10_000))?;
         let mut many = self.timed(member, CONNECTIONS, &mut puts(10_000))?;
-        Ok(vec![many.rate(), many.latency_ms(0.99), one.latency_ms(0.5), cluster.startup_ms, idle])
+        Ok(vec![
+            many.rate(),
+            many.latency_ms(0.99),
+            one.latency_ms(0.5),
+            cluster.startup_ms,
+            idle,
+        ])
     }
 
     pub fn unsynced_puts(&self, size: usize) -> Figures {
@@ -99,7 +109,12 @@ impl Run<'_> {
             assert!(response.is_empty() || response.len() > VALUE.len());
             get(sender, n, false);
         })?;
-        figures.push(self.timed(member, CONNECTIONS, &mut |sender, n, _| get(sender, n, true))?.rate());
+        figures.push(
+            self.timed(member, CONNECTIONS, &mut |sender, n, _| {
+                get(sender, n, true)
+            })?
+            .rate(),
+        );
         let mixed = self.timed(member, CONNECTIONS, &mut |sender, n, _| match n % 5 {
             0 => sender.call(PUT, &proto::put(n % 10_000, VALUE)),
             _ => get(sender, n, false),
@@ -128,8 +143,14 @@ impl Run<'_> {
     pub fn transactions(&self) -> Figures {
         let cluster = Cluster::start(self.program, 1, &[])?;
         let timings = self.timed(cluster.leader(), CONNECTIONS, &mut |sender, _, response| {
-            assert!(response.is_empty() || proto::int(response, 2) == 1, "a comparison failed");
-            sender.call(TXN, &proto::update(sender.number as u64, proto::revision(response)));
+            assert!(
+                response.is_empty() || proto::int(response, 2) == 1,
+                "a comparison failed"
+            );
+            sender.call(
+                TXN,
+                &proto::update(sender.number as u64, proto::revision(response)),
+            );
         })?;
         Ok(vec![timings.rate()])
     }
@@ -137,9 +158,12 @@ impl Run<'_> {
     pub fn leases(&self) -> Figures {
         let cluster = Cluster::start(self.program, 1, &[])?;
         let member = cluster.leader();
-        let grants = member.connect(CONNECTIONS)?.load(&|n, _| n < 10_000, &mut |sender, n, _| {
-            sender.call(proto::GRANT, &message().int(1, 600).int(2, n + 1).0);
-        })?;
+        let grants =
+            member
+                .connect(CONNECTIONS)?
+                .load(&|n, _| n < 10_000, &mut |sender, n, _| {
+                    sender.call(proto::GRANT, &message().int(1, 600).int(2, n + 1).0);
+                })?;
         let renewals = self.timed(member, CONNECTIONS, &mut |sender, n, response| {
             match response {
                 [] => sender.open(proto::KEEP_ALIVE),
@@ -154,7 +178,9 @@ impl Run<'_> {
         let cluster = Cluster::start(self.program, 1, &[])?;
         let member = cluster.leader();
         let mut watchers = member.connect(WATCH_STREAMS)?;
-        let create = message().bytes(1, proto::PREFIX).bytes(2, proto::PREFIX_END);
+        let create = message()
+            .bytes(1, proto::PREFIX)
+            .bytes(2, proto::PREFIX_END);
         let mut created = [0; WATCH_STREAMS];
         watchers.run(&mut |sender, response| {
             if response.is_empty() {
@@ -204,8 +230,13 @@ impl Run<'_> {
     pub fn memory(&self, count: u64, keys: u64) -> Figures {
         let cluster = Cluster::start(self.program, 1, NO_FSYNC)?;
         let (member, count) = (cluster.leader(), self.scaled(count));
-        member.connect(CONNECTIONS)?.load(&|n, _| n < count, &mut puts(keys))?;
-        Ok(vec![memory_mib(&member.process, "VmHWM")?, memory_mib(&member.process, "RssAnon")?])
+        member
+            .connect(CONNECTIONS)?
+            .load(&|n, _| n < count, &mut puts(keys))?;
+        Ok(vec![
+            memory_mib(&member.process, "VmHWM")?,
+            memory_mib(&member.process, "RssAnon")?,
+        ])
     }
 
     pub fn compaction(&self, revisions: u64) -> Figures {
@@ -256,7 +287,12 @@ impl Run<'_> {
         let first = Cluster::start_in(dir, self.program, 1, &[])?;
         drop(first.members);
         let second = Cluster::start_in(first.dir, self.program, 1, &[])?;
-        let mut figures = vec![restore_ms + first.startup_ms, restore_ms, peak, second.startup_ms];
+        let mut figures = vec![
+            restore_ms + first.startup_ms,
+            restore_ms,
+            peak,
+            second.startup_ms,
+        ];
         figures.extend(stream_snapshot(second.leader())?);
         Ok(figures)
     }
@@ -278,7 +314,12 @@ impl Run<'_> {
 
 /// Makes `count` puts and waits for all their events. Returns the rate of the puts and the timings
 /// of the events.
-fn fan_out(member: &Member, watchers: &mut Client, count: u64, pause: Duration) -> Result<(f64, Timings)> {
+fn fan_out(
+    member: &Member,
+    watchers: &mut Client,
+    count: u64,
+    pause: Duration,
+) -> Result<(f64, Timings)> {
     let (start, mut writer) = (Instant::now(), member.connect(1)?);
     let writer = thread::spawn(move || {
         writer.load(&|n, _| n < count, &mut |sender, n, _| {

@@ -7,6 +7,7 @@ use wire::etcdserverpb as pb;
 use wire::mvccpb::{Event, event::EventType};
 
 use super::group::{Group, Keys, Number, Until};
+use super::shared::{SharedEvents, Subsets};
 use super::{Wake, WatchEvents};
 use crate::{Error, Result};
 
@@ -16,7 +17,7 @@ const QUEUE: usize = 128;
 
 /// A queued response, and whether it needs `prev_kv`.
 pub(crate) struct Item {
-    pub response: WatchEvents,
+    pub response: WatchEvents<SharedEvents>,
     pub prev_kv: bool,
 }
 
@@ -195,17 +196,20 @@ impl Hub {
         if self.watches.is_empty() {
             return;
         }
-        let mut wanted: BTreeMap<Number, Vec<Event>> = BTreeMap::new();
-        for event in events {
+        let mut wanted: Vec<(Number, usize)> = Vec::new();
+        for (at, event) in events.iter().enumerate() {
             let key = event.kv.as_ref().map_or(&[][..], |kv| &kv.key);
             self.synced.each(key, |number| {
                 let watch = &self.watches[&number];
                 if watch.next <= revision && watch.passes(event) {
-                    wanted.entry(number).or_default().push(event.clone());
+                    wanted.push((number, at));
                 }
             });
         }
-        for (number, events) in wanted {
+        wanted.sort_unstable();
+        let mut subsets = Subsets::of(events);
+        for pairs in wanted.chunk_by(|a, b| a.0 == b.0) {
+            let (number, events) = (pairs[0].0, subsets.get(pairs.iter().map(|(_, at)| *at)));
             if self.push(number, events, revision, 0) {
                 if let Some(watch) = self.watches.get_mut(&number) {
                     watch.next = revision + 1;
@@ -217,7 +221,7 @@ impl Hub {
     }
 
     /// Queues a response; false if the queue is full.
-    fn push(&mut self, number: Number, events: Vec<Event>, revision: i64, compact: i64) -> bool {
+    fn push(&mut self, number: Number, events: SharedEvents, revision: i64, compact: i64) -> bool {
         let Some(watch) = self.watches.get(&number) else {
             return true;
         };
@@ -291,7 +295,7 @@ impl Hub {
 
     /// Sends a watch the compaction response and removes it. Deferred if its queue is full.
     pub(crate) fn cut_off(&mut self, number: Number, compacted: i64) {
-        if !self.push(number, Vec::new(), 0, compacted) {
+        if !self.push(number, SharedEvents::default(), 0, compacted) {
             return;
         }
         if let Some(watch) = self.watches.get(&number)
@@ -304,20 +308,24 @@ impl Hub {
 
     /// Sends an unsynced watch its events before `next`. It becomes synced if `next` is past the
     /// store's revision.
-    pub(crate) fn feed(&mut self, number: Number, events: &[Event], next: i64, revision: i64) {
+    pub(crate) fn feed(
+        &mut self,
+        number: Number,
+        history: &mut Subsets<'_>,
+        next: i64,
+        revision: i64,
+    ) {
         // Another thread may have synced the watch since the history was read.
         let Some(watch) = self.watches.get(&number).filter(|watch| !watch.synced) else {
             return;
         };
         let from = watch.next;
-        let events: Vec<Event> = events
-            .iter()
-            .filter(|event| {
-                let Some(kv) = &event.kv else { return false };
-                kv.mod_revision >= from && watch.wants(&kv.key) && watch.passes(event)
-            })
-            .cloned()
-            .collect();
+        let all = history.all;
+        let events = history.get((0..all.len()).filter(|at| {
+            let event = &all[*at];
+            let Some(kv) = &event.kv else { return false };
+            kv.mod_revision >= from && watch.wants(&kv.key) && watch.passes(event)
+        }));
         if !events.is_empty() && !self.push(number, events, revision, 0) {
             return;
         }
@@ -343,7 +351,7 @@ impl Hub {
         if let Some(number) = number.copied()
             && self.watches.get(&number).is_some_and(|watch| watch.synced)
         {
-            self.push(number, Vec::new(), revision, 0);
+            self.push(number, SharedEvents::default(), revision, 0);
         }
     }
 
@@ -359,7 +367,7 @@ impl Hub {
         }
         let response = WatchEvents {
             watch_id: -1,
-            events: Vec::new(),
+            events: SharedEvents::default(),
             revision,
             compact_revision: 0,
         };

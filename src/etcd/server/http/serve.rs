@@ -189,7 +189,7 @@ pub async fn serve(
     let server = Arc::new(Connections {
         tls,
         unexpected_tls,
-        server: Server::new(http2),
+        server: Server::new(http2).with_inline_handlers(),
         router,
         stop: stop.clone(),
     });

@@ -3,27 +3,22 @@
 mod auth;
 mod cluster;
 mod concurrency;
+mod counts;
+mod framing;
 mod health;
 mod kv;
 mod lease;
 mod maintenance;
 mod range_stream;
+mod routes;
 mod watch;
 
 use std::{sync::Arc, time::Duration};
 
 use parking_lot::RwLock;
-use tonic::{Code, Request, Status, metadata::MetadataMap, service::Routes};
-use wire::{
-    etcdserverpb::{
-        auth_server::AuthServer, cluster_server::ClusterServer, kv_server::KvServer,
-        lease_server::LeaseServer, maintenance_server::MaintenanceServer,
-        watch_server::WatchServer,
-    },
-    healthpb::health_server::HealthServer,
-    v3electionpb::election_server::ElectionServer,
-    v3lockpb::lock_server::LockServer,
-};
+use tonic::{Code, Request, Status, metadata::MetadataMap};
+
+pub(crate) use counts::time_calls;
 
 use crate::{
     http::serve::Remote,
@@ -33,8 +28,6 @@ use crate::{
 
 /// Allowance in bytes for gRPC overhead, on top of `--max-request-bytes`.
 const GRPC_OVERHEAD: usize = 512 * 1024;
-/// Maximum response size in bytes.
-const MAX_SEND: usize = i32::MAX as usize;
 /// Election timeouts without a leader after which streams that need one are ended.
 const MAX_NO_LEADER: u32 = 3;
 
@@ -109,36 +102,6 @@ impl Context {
         }
     }
 
-    /// All services.
-    #[must_use]
-    pub fn routes(&self) -> Routes {
-        let limit = self.request_limit;
-        let mut routes = Routes::builder();
-        routes
-            .add_service(
-                KvServer::new(self.clone())
-                    .max_decoding_message_size(limit)
-                    .max_encoding_message_size(MAX_SEND),
-            )
-            .add_service(
-                WatchServer::new(self.clone())
-                    .max_decoding_message_size(limit)
-                    .max_encoding_message_size(MAX_SEND),
-            )
-            .add_service(
-                LeaseServer::new(self.clone())
-                    .max_decoding_message_size(limit)
-                    .max_encoding_message_size(MAX_SEND),
-            )
-            .add_service(ClusterServer::new(self.clone()).max_decoding_message_size(limit))
-            .add_service(AuthServer::new(self.clone()).max_decoding_message_size(limit))
-            .add_service(MaintenanceServer::new(self.clone()).max_decoding_message_size(limit))
-            .add_service(HealthServer::new(self.clone()).max_decoding_message_size(limit))
-            .add_service(LockServer::new(self.clone()).max_decoding_message_size(limit))
-            .add_service(ElectionServer::new(self.clone()).max_decoding_message_size(limit));
-        routes.routes()
-    }
-
     /// The checks of etcd's unary interceptor. `learner` is whether a learner may serve the
     /// request.
     fn admit_unary(&self, metadata: &MetadataMap, learner: bool) -> Result<(), Status> {
@@ -167,6 +130,17 @@ impl Context {
             return Err(status(&EtcdError::NoLeader));
         }
         Ok(needs_leader)
+    }
+
+    /// Completes with an error when the server ends a stream.
+    fn interrupted(&self, needs_leader: bool) -> net::BoxFuture<'static, Status> {
+        let (context, stopping) = (self.clone(), self.server.stopping());
+        Box::pin(async move {
+            tokio::select! {
+                    () = stopping.cancelled() => status(&EtcdError::Stopped),
+                    () = context.leader_lost(needs_leader) => status(&EtcdError::NoLeader),
+            }
+        })
     }
 
     /// Completes when streams that require a leader must be closed.

@@ -17,12 +17,11 @@ use super::{
 use crate::{
     flags::{Options, url::Url},
     http::{
-        client::{ClientHandler, call, is_grpc, monitoring},
+        client::{ClientHandler, is_grpc, monitoring},
         gateway::Gateway,
         gauges,
         peer::PeerHandler,
         serve::{Http2, Listener, Stop, TlsEndpoint, UnexpectedTls, serve as serve_connections},
-        time_calls,
         v2::V2Handler,
     },
     log, rpc,
@@ -214,10 +213,9 @@ async fn start(options: &Options, ports: Ports) -> Result<Running, Failure> {
     .map_err(Failure::member)?;
     tokio::spawn(gauges::follow_leader(server.clone()));
     if options.extensive_metrics {
-        time_calls();
+        rpc::time_calls();
     }
-    let context = rpc::Context::new(server.clone(), options.watch_progress_interval);
-    let grpc = context.routes().into_axum_router();
+    let grpc = rpc::Context::new(server.clone(), options.watch_progress_interval);
     let peers = serve_peers(options, &server, &network, &grpc, ports.peers)?;
     let mut clients = (Stop::default(), JoinSet::new());
     serve_metrics(options, &server, ports.metrics, &mut clients);
@@ -253,7 +251,7 @@ fn serve_peers(
     options: &Options,
     server: &Server,
     network: &PeerNetwork,
-    grpc: &Router,
+    grpc: &rpc::Context,
     ports: Vec<(Listener, Option<TlsEndpoint>)>,
 ) -> Result<(Stop, JoinSet<()>, Vec<String>), Failure> {
     let transport = network
@@ -268,7 +266,7 @@ fn serve_peers(
         let (handler, grpc) = (handler.clone(), grpc.clone());
         async move {
             if is_grpc(&request) {
-                call(&grpc, request).await
+                grpc.call(request).await
             } else {
                 handler.handle(request).await
             }
@@ -295,7 +293,7 @@ fn serve_peers(
 fn serve_clients(
     options: &Options,
     server: &Server,
-    grpc: &Router,
+    grpc: &rpc::Context,
     ports: Vec<ClientPort>,
     clients: &mut (Stop, JoinSet<()>),
 ) {

@@ -5,7 +5,7 @@ mod text;
 
 use std::io;
 
-use axum::{Router, body::Body, extract::Request, response::Response};
+use axum::{body::Body, extract::Request, response::Response};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use futures_util::stream;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
@@ -13,7 +13,7 @@ use http_body_util::{BodyExt, Limited};
 use serde_json::Value;
 use tonic::Code;
 
-use super::{client::call_grpc, serve::Remote};
+use super::serve::Remote;
 use crate::answer;
 use crate::schema::{Method, Schema};
 use json::Json;
@@ -92,7 +92,7 @@ fn grpc_path(name: &str) -> String {
 #[derive(Clone)]
 pub struct Gateway {
     /// The services.
-    pub grpc: Router,
+    pub grpc: crate::rpc::Context,
 }
 
 /// A gRPC status that is not OK.
@@ -242,7 +242,7 @@ impl Gateway {
             .body(Body::from(framed.freeze()))
             .map_err(|error| Failed::invalid(error.to_string()))?;
         call_request.headers_mut().extend(metadata);
-        let (parts, body) = call_grpc(&self.grpc, call_request).await.into_parts();
+        let (parts, body) = self.grpc.call(call_request).await.into_parts();
         if let Some(failed) = Failed::of(&parts.headers) {
             if method.streams_out {
                 return Ok(failed.stream_response());
