@@ -134,3 +134,18 @@ fn span<'a>(key: &'a [u8], range_end: &'a [u8]) -> Span<'a> {
     };
     Span { key, end }
 }
+
+/// Whether a transaction only touches single keys, so that its cost doesn't depend on the keyspace.
+pub fn is_point_txn(request: &pb::TxnRequest) -> bool {
+    let mut operations = request.success.iter().chain(&request.failure);
+    request
+        .compare
+        .iter()
+        .all(|compare| compare.range_end.is_empty())
+        && operations.all(|operation| match &operation.request {
+            Some(Op::RequestRange(range)) => range.range_end.is_empty(),
+            Some(Op::RequestDeleteRange(delete)) => delete.range_end.is_empty(),
+            Some(Op::RequestTxn(_)) => false,
+            Some(Op::RequestPut(_)) | None => true,
+        })
+}

@@ -101,7 +101,7 @@ pub enum Response {
 /// Object counts, for metrics.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// Keys in the index, including deleted ones that haven't been compacted.
+    /// Keys that exist at the newest revision.
     pub keys: usize,
     /// Leases.
     pub leases: usize,

@@ -118,6 +118,11 @@ impl KeyIndex {
         (tombstone.main > at).then_some(generation)
     }
 
+    /// Whether the key exists at the newest revision.
+    pub(crate) fn is_live(&self) -> bool {
+        !self.last.is_empty()
+    }
+
     /// Whether the key has no history left.
     pub(crate) fn is_empty(&self) -> bool {
         self.ended.is_empty() && self.last.is_empty()

@@ -48,6 +48,7 @@ mod store_tests;
 pub use auth::{AuthInfo, TokenChange};
 pub use check::{
     check_delete_range_request, check_put_request, check_range_request, check_txn_request,
+    is_point_txn,
 };
 pub use config::{Applied, Config, Counts, KvHash, Millis, Response};
 pub use error::{Error, Result};

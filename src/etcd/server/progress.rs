@@ -4,7 +4,7 @@ use std::{
     collections::HashMap,
     sync::{
         Arc, Mutex, PoisonError,
-        atomic::{AtomicU64, Ordering},
+        atomic::{AtomicBool, AtomicU64, Ordering},
     },
 };
 
@@ -13,7 +13,7 @@ use tokio::sync::{oneshot, watch};
 
 use crate::error::EtcdError;
 
-/// Numbers that the raft loop and the apply thread write and everyone reads.
+/// Numbers that the raft loop and the apply task write and everyone reads.
 pub(crate) struct Progress {
     /// The leader's id, 0 while there is none.
     pub(crate) lead: watch::Sender<u64>,
@@ -25,6 +25,9 @@ pub(crate) struct Progress {
     pub(crate) applied: watch::Sender<u64>,
     /// Index of the newest committed entry that this member knows of.
     pub(crate) committed: AtomicU64,
+    /// Whether this member leads, is the only voter and has committed an entry in its term. Then
+    /// `committed` is a valid read index.
+    pub(crate) sole_leader: AtomicBool,
     /// Term of the newest applied entry.
     pub(crate) term: AtomicU64,
     /// When raft was ticked last, on the injected clock.
@@ -43,6 +46,7 @@ impl Progress {
             first_commits: watch::Sender::new(0),
             applied: watch::Sender::new(applied),
             committed: AtomicU64::new(committed),
+            sole_leader: AtomicBool::new(false),
             term: AtomicU64::new(term),
             ticked: AtomicU64::new(0),
             elected: AtomicU64::new(0),
@@ -60,6 +64,11 @@ impl Progress {
 
     pub(crate) fn committed(&self) -> u64 {
         self.committed.load(Ordering::Acquire)
+    }
+
+    /// Whether a read of the applied state is linearizable without asking raft.
+    pub(crate) fn can_read_locally(&self) -> bool {
+        self.sole_leader.load(Ordering::Acquire) && self.committed() <= self.applied()
     }
 
     pub(crate) fn term(&self) -> u64 {

@@ -11,7 +11,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use tokio::{runtime::Handle, task::JoinError};
+use tokio::{
+    runtime::{Handle, RuntimeFlavor},
+    task::JoinError,
+};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 /// The time that timers go by.
@@ -64,6 +67,14 @@ pub(crate) async fn blocking<T: Send + 'static>(
     tokio::task::spawn_blocking(work).await
 }
 
+/// Like [`blocking`], for work that borrows from its task. The other tasks move to another thread.
+pub(crate) fn block_in_place<T>(work: impl FnOnce() -> T) -> T {
+    match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
+        Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(work),
+        _ => work(),
+    }
+}
+
 /// A random number for jitter, not for secrets. The range must not be empty.
 pub(crate) fn random(range: Range<u64>) -> u64 {
     range.start + RandomState::new().hash_one(()) % (range.end - range.start)
@@ -84,6 +95,11 @@ impl Tasks {
         spawn(self.tracker.track_future(async {
             task.await;
         }));
+    }
+
+    /// Starts a task that isn't cancelled, so it must end when the tasks that feed it do.
+    pub(crate) fn spawn_to_completion(&self, task: impl Future<Output = ()> + Send + 'static) {
+        spawn(self.tracker.track_future(task));
     }
 
     /// Runs `work` on its own thread, where it may wait for the disk. It isn't cancelled, so it must

@@ -1,7 +1,8 @@
 //! The WAL writer thread. Writes that arrive during a sync share the next one (group commit).
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
+use parking_lot::Mutex;
 use raft::eraftpb as lib;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 use wal::{Snapshotter, Wal};
@@ -34,12 +35,17 @@ pub(crate) enum Job {
     Purge,
 }
 
+/// A hard state in which only the commit index is new. It needs no sync, so it isn't worth waking the
+/// thread, which appends it before its next job. It may only be set while no write is pending.
+pub(crate) type Deferred = Arc<Mutex<Option<pb::HardState>>>;
+
 /// The files, and how many old ones to keep.
 pub(crate) struct Disk {
     pub(crate) wal: Wal,
     pub(crate) snapshotter: Snapshotter,
     pub(crate) keep_segments: usize,
     pub(crate) keep_snapshots: usize,
+    pub(crate) deferred: Deferred,
 }
 
 /// Asks the thread to purge, now and then regularly.
@@ -66,6 +72,7 @@ async fn work(
         let mut batch = Batch::default();
         let rest = std::iter::from_fn(|| jobs.try_recv().ok()).take(MAX_BATCH);
         for job in std::iter::once(first).chain(rest) {
+            disk.append_deferred();
             match job {
                 Job::Write(write) if write.snapshot.is_none() => batch.add(&mut disk.wal, write),
                 Job::Write(write) => {
@@ -82,6 +89,7 @@ async fn work(
         }
         batch.settle(&mut disk.wal, done)?;
     }
+    disk.append_deferred();
     disk.wal.close()
 }
 
@@ -120,6 +128,12 @@ impl Batch {
 }
 
 impl Disk {
+    fn append_deferred(&mut self) {
+        if let Some(state) = self.deferred.lock().take() {
+            self.wal.append(&state, &[]);
+        }
+    }
+
     /// The file first, then the record in the log: a file without a record is ignored
     /// at the next start, a record without a file would stop it.
     fn save_snapshot(&mut self, snapshot: &pb::Snapshot) -> Result<(), wal::Error> {

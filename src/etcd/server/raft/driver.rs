@@ -1,8 +1,10 @@
 //! The raft loop: awaits an event, then decides synchronously.
 //!
-//! New entries go to the disk thread, committed entries to the apply thread, and messages to the
+//! New entries go to the disk thread, committed entries to the apply task, and messages to the
 //! transport. A leader sends appends in parallel with its own disk write (raft thesis, 10.2.1); a
 //! follower only responds once the data is durable.
+
+mod retention;
 
 use std::{collections::VecDeque, sync::atomic::Ordering, time::Duration};
 
@@ -43,6 +45,8 @@ pub(crate) struct Driver {
     waiting: VecDeque<(u64, lib::Entry)>,
     lead: u64,
     election_jitter_ticks: usize,
+    /// For how much longer this member keeps other members' proposals for its successor.
+    handover_ticks: usize,
     /// Entries up to here were committed before the start. A sole voter that has
     /// applied them needs no election timeout.
     campaign_after: Option<u64>,
@@ -69,6 +73,7 @@ impl Driver {
             waiting: VecDeque::new(),
             lead: 0,
             election_jitter_ticks: 0,
+            handover_ticks: 0,
             campaign_after,
             catchup_entries,
             compactable: 0,
@@ -102,6 +107,10 @@ impl Driver {
                     self.tick();
                 }
                 Some(first) = events.recv() => {
+                    if matches!(first, Event::Propose { .. }) {
+                        // Let the other requests that have arrived join this batch.
+                        rt::yield_now().await;
+                    }
                     let mut batch = Vec::new();
                     self.handle(first, &mut batch);
                     for _ in 0..MAX_EVENTS {
@@ -126,16 +135,42 @@ impl Driver {
             self.randomize_election_timeout();
             self.node.tick();
         }
+        self.handover_ticks = self.handover_ticks.saturating_sub(1);
         self.retry();
     }
 
     /// Overrides the timeout that raft draws from a generator that can't be seeded.
     fn randomize_election_timeout(&mut self) {
+        let turn = self.election_turn_ticks();
         let raft = &mut self.node.raft;
         if raft.election_elapsed == 0 {
             self.election_jitter_ticks = rt::random(0..raft.election_timeout() as u64) as usize;
         }
-        raft.set_randomized_election_timeout(raft.election_timeout() + self.election_jitter_ticks);
+        let jitter = turn.unwrap_or(self.election_jitter_ticks);
+        raft.set_randomized_election_timeout(raft.election_timeout() + jitter);
+    }
+
+    /// In a new cluster, or when the connection to the leader is lost, an election is all but
+    /// certain. Voters then campaign in the order of their IDs, right after the timeout, instead of
+    /// at a random time up to twice as late. If that fails, the next attempt is random again.
+    fn election_turn_ticks(&self) -> Option<usize> {
+        let raft = &self.node.raft;
+        let expected = raft.state == StateRole::Follower
+            && match raft.leader_id {
+                0 => raft.term <= 1,
+                leader => self.outlets.transport.active_since(leader).is_none(),
+            };
+        let voters = raft.prs().conf().voters().ids();
+        let ahead = voters
+            .iter()
+            .filter(|id| *id < raft.id && *id != raft.leader_id);
+        // The first waits one tick, since the others don't vote until their own timeouts are over.
+        Some(1 + ahead.count()).filter(|ticks| expected && *ticks < raft.election_timeout())
+    }
+
+    /// Whether other members' proposals are queued when raft can't take them.
+    fn keeps_forwarded(&self) -> bool {
+        self.node.raft.state == StateRole::Leader || self.handover_ticks > 0
     }
 
     /// Retries the queued proposals that still have a waiter.
@@ -143,11 +178,11 @@ impl Driver {
         if self.waiting.is_empty() {
             return;
         }
-        let leads = self.node.raft.state == StateRole::Leader;
+        let keeps_forwarded = self.keeps_forwarded();
         let waiters = &self.outlets.waiters;
         let wanted = |id: u64| {
             if id == FORWARDED {
-                leads
+                keeps_forwarded
             } else {
                 waiters.has(id)
             }
@@ -177,7 +212,10 @@ impl Driver {
             Event::ReadIndex { context } => {
                 self.node.read_index(context.to_be_bytes().to_vec());
             }
-            Event::TransferLeader { target } => self.node.transfer_leader(target),
+            Event::TransferLeader { target } => {
+                self.handover_ticks = 2 * self.node.raft.election_timeout();
+                self.node.transfer_leader(target);
+            }
             Event::ReportUnreachable { id } => self.node.report_unreachable(id),
             Event::ReportSnapshot { id, ok } => {
                 let status = if ok {
@@ -248,9 +286,7 @@ impl Driver {
         let Some(message) = convert::message_in(message) else {
             return;
         };
-        if message.msg_type == lib::MessageType::MsgPropose
-            && self.node.raft.state == StateRole::Leader
-        {
+        if message.msg_type == lib::MessageType::MsgPropose && self.keeps_forwarded() {
             let entries = message.entries.into_iter();
             return self.propose(entries.map(|entry| (FORWARDED, entry)).collect());
         }
@@ -284,7 +320,7 @@ impl Driver {
                 self.retry();
             }
             Done::Change { change, reply } => {
-                // The apply thread waits for the response.
+                // The apply task waits for the response.
                 let _ = reply.send(self.apply_change(&change));
             }
             Done::SnapshotSaved(metadata) => {
@@ -300,26 +336,6 @@ impl Driver {
         Ok(())
     }
 
-    /// Compacts the in-memory log after a snapshot, but not while one is being sent: the follower
-    /// will need what comes right after it.
-    fn compact(&mut self) {
-        let busy = self
-            .outlets
-            .progress
-            .snapshots_in_flight
-            .load(Ordering::Relaxed)
-            != 0;
-        if self.compactable == 0 || busy {
-            return;
-        }
-        let index = std::mem::take(&mut self.compactable).saturating_sub(self.catchup_entries);
-        let index = index.min(self.node.raft.raft_log.applied);
-        if index > 0 {
-            self.log.compact(index);
-            crate::info!("etcdserver/server.go:2524", "compacted Raft logs", "compact-index" => index);
-        }
-    }
-
     fn apply_change(&mut self, change: &pb::ConfChange) -> Result<pb::ConfState, String> {
         let state = match convert::conf_change_in(change) {
             Some(change) => self
@@ -328,6 +344,7 @@ impl Driver {
                 .map_err(|error| error.to_string())?,
             None => self.node.raft.prs().conf().to_conf_state(),
         };
+        self.publish_commit();
         Ok(convert::conf_state_out(state))
     }
 
@@ -384,7 +401,7 @@ impl Driver {
         let mut ready = self.node.ready();
         // Publish the commit index before telling peers. A peer that has applied an entry and then
         // queries this member must find it waiting for that entry, even if our disk is slower.
-        self.committed(self.node.raft.raft_log.committed);
+        self.publish_commit();
         let new_state = ready.ss().map(|state| (state.leader_id, state.raft_state));
         if let Some((lead, role)) = new_state {
             self.new_state(lead, role == StateRole::Leader);
@@ -416,8 +433,9 @@ impl Driver {
             snapshot: snapshot.map(convert::snapshot_out),
         };
         let messages = ready.take_persisted_messages();
+        let must_sync = ready.must_sync();
         self.node.advance_append_async(ready);
-        self.write(write, messages)?;
+        self.write(write, must_sync, messages)?;
         if !committed.is_empty() {
             self.to_apply(ApplyJob::Entries(committed));
         }
@@ -428,11 +446,17 @@ impl Driver {
         Ok(())
     }
 
-    fn write(&mut self, write: Write, messages: Vec<lib::Message>) -> Result<(), EtcdError> {
+    fn write(
+        &mut self,
+        write: Write,
+        must_sync: bool,
+        messages: Vec<lib::Message>,
+    ) -> Result<(), EtcdError> {
         let number = write.number;
-        let nothing =
-            write.hard_state.is_none() && write.entries.is_empty() && write.snapshot.is_none();
-        if nothing && self.in_flight.is_empty() {
+        if !must_sync && self.in_flight.is_empty() {
+            if write.hard_state.is_some() {
+                *self.outlets.deferred.lock() = write.hard_state;
+            }
             self.send(messages);
             self.node.on_persist_ready(number);
             return Ok(());
@@ -466,19 +490,24 @@ impl Driver {
             .send_if_modified(|known| std::mem::replace(known, lead) != lead);
     }
 
-    fn committed(&self, index: u64) {
-        self.outlets
-            .progress
+    fn publish_commit(&self) {
+        let (raft, progress) = (&self.node.raft, &self.outlets.progress);
+        progress
             .committed
-            .fetch_max(index, Ordering::AcqRel);
+            .fetch_max(raft.raft_log.committed, Ordering::AcqRel);
+        let sole_leader = raft.state == StateRole::Leader
+            && raft.prs().is_singleton()
+            && raft.promotable()
+            && raft.commit_to_current_term();
+        progress.sole_leader.store(sole_leader, Ordering::Release);
     }
 
     fn to_apply(&self, job: ApplyJob) {
-        // If the apply thread has exited, it has reported why, and this loop will stop too.
+        // If the apply task has exited, it has reported why, and this loop will stop too.
         let _ = self.outlets.apply.send(job);
     }
 
-    /// Hands messages to the transport; snapshots are made by the apply thread.
+    /// Hands messages to the transport; snapshots are made by the apply task.
     fn send(&self, messages: Vec<lib::Message>) {
         if messages.is_empty() {
             return;

@@ -7,7 +7,7 @@ use raft::eraftpb as lib;
 use tokio::sync::{mpsc, oneshot};
 use wire::raftpb as pb;
 
-use super::disk::Job;
+use super::disk::{Deferred, Job};
 use crate::{
     clock::Clock,
     network::Transport,
@@ -48,7 +48,7 @@ pub(crate) enum Event {
     },
 }
 
-/// Notifications from the disk and apply threads.
+/// Notifications from the disk thread and the apply task.
 pub(crate) enum Done {
     /// This write and all earlier ones are durable.
     Persisted(u64),
@@ -65,7 +65,7 @@ pub(crate) enum Done {
     Failed(String),
 }
 
-/// Work for the apply thread.
+/// Work for the apply task.
 pub(crate) enum ApplyJob {
     Entries(Vec<lib::Entry>),
     /// A snapshot from the leader, on the disk by now.
@@ -84,6 +84,7 @@ pub(crate) struct RaftStatus {
 /// The raft loop's output channels.
 pub(crate) struct Outlets {
     pub(crate) disk: mpsc::UnboundedSender<Job>,
+    pub(crate) deferred: Deferred,
     pub(crate) apply: mpsc::UnboundedSender<ApplyJob>,
     /// (context, index) of read indexes.
     pub(crate) reads: mpsc::UnboundedSender<(u64, u64)>,

@@ -101,7 +101,7 @@ impl MemoryLog {
         inner.entries.clear();
     }
 
-    /// Notes that a snapshot of this member's own state was saved.
+    /// Notes that this member can send a snapshot at least as new as `index`.
     pub(crate) fn note_snapshot(&self, index: u64, term: u64, conf_state: ConfState) {
         let mut inner = self.lock();
         if index > inner.snapshot_index {

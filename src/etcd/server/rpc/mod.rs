@@ -137,7 +137,8 @@ impl Context {
         let (context, stopping) = (self.clone(), self.server.stopping());
         Box::pin(async move {
             tokio::select! {
-                    () = stopping.cancelled() => status(&EtcdError::Stopped),
+                    biased;
+                () = stopping.cancelled() => status(&EtcdError::Stopped),
                     () = context.leader_lost(needs_leader) => status(&EtcdError::NoLeader),
             }
         })

@@ -10,7 +10,7 @@ use futures_util::stream;
 use mvcc::{SharedEvents, Wake, WatchEvents, WatchStream};
 use net::BoxFuture;
 use prost::Message;
-use tokio::{sync::Notify, time};
+use tokio::sync::Notify;
 use tonic::{Request, Status};
 use wire::etcdserverpb::{
     WatchCancelRequest, WatchCreateRequest, WatchRequest, WatchResponse,
@@ -21,6 +21,7 @@ use super::framing::{Chunk, Requests, Responses, decode};
 use super::{Context, caller, status};
 use crate::{
     measures::measures,
+    rt,
     server::{Caller, EtcdError},
 };
 
@@ -55,8 +56,6 @@ pub(super) fn open(
 ) -> Result<Responses, Status> {
     let needs_leader = context.admit_stream(request.metadata(), false)?;
     let period = with_jitter(context.watch_progress);
-    let mut ticks = time::interval_at(time::Instant::now() + period, period);
-    ticks.set_missed_tick_behavior(time::MissedTickBehavior::Delay);
     let waker = Arc::new(Waker::default());
     let session = Box::new(Session {
         watches: context.server.watch_stream(waker.clone()),
@@ -66,7 +65,8 @@ pub(super) fn open(
         requests,
         half_closed: false,
         interrupted: context.interrupted(needs_leader),
-        ticks,
+        progress_due: Box::pin(rt::sleep(period)),
+        period,
         taken: VecDeque::new(),
         output: Chunk::default(),
         progress: HashMap::new(),
@@ -88,7 +88,8 @@ struct Session {
     /// Whether the client has closed its sending side. It still receives events.
     half_closed: bool,
     interrupted: BoxFuture<'static, Status>,
-    ticks: time::Interval,
+    progress_due: BoxFuture<'static, ()>,
+    period: Duration,
     /// Responses from the hub that haven't been encoded yet.
     taken: VecDeque<WatchEvents<SharedEvents>>,
     output: Chunk,
@@ -105,13 +106,14 @@ impl Session {
         self.deliver()?;
         while self.output.size_bytes() == 0 {
             tokio::select! {
+                biased;
                 error = &mut self.interrupted => return Err(error),
+                () = &mut self.progress_due => self.note_progress(),
                 request = self.requests.next(), if !self.half_closed => match request? {
                     Some(request) => self.answer(decode(request)?).await?,
                     None => self.half_closed = true,
                 },
                 () = self.waker.notified() => self.take()?,
-                _ = self.ticks.tick() => self.note_progress(),
             }
         }
         Ok(std::mem::take(&mut self.output))
@@ -276,6 +278,7 @@ impl Session {
     }
 
     fn note_progress(&mut self) {
+        self.progress_due = Box::pin(rt::sleep(self.period));
         for (id, due) in &mut self.progress {
             if *due {
                 self.watches.progress(*id);
@@ -293,10 +296,7 @@ impl Drop for Session {
 
 /// Adds up to 10%, so that streams created together don't all fire at once.
 fn with_jitter(period: Duration) -> Duration {
-    let mut byte = [0];
-    // Failure only means no jitter.
-    let _ = getrandom::fill(&mut byte);
-    period + period.mul_f64(f64::from(byte[0]) / 2560.0)
+    period + period / 1000 * rt::random(0..100) as u32
 }
 
 /// Splits a response so that each part is smaller than `limit` bytes or holds one event.

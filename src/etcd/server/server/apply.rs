@@ -1,4 +1,6 @@
-//! The apply thread: applies committed entries in order and notifies their waiters.
+//! The apply task: applies committed entries in order and notifies their waiters.
+//!
+//! Most entries take less time than waking a thread would, so only slow work leaves the runtime.
 
 use std::{
     path::PathBuf,
@@ -37,6 +39,9 @@ use crate::{
     },
 };
 
+/// Other tasks get their turn after this many entries.
+const YIELD_ENTRIES: u64 = 128;
+
 /// How far the log is applied.
 pub(crate) struct Applied {
     pub(crate) index: u64,
@@ -61,8 +66,10 @@ impl Applier {
         while let Some(job) = jobs.recv().await {
             let outcome = match job {
                 ApplyJob::Entries(entries) => self.entries(entries).await,
-                ApplyJob::Install(snapshot) => self.install(snapshot),
-                ApplyJob::SendSnapshot(message) => self.send_snapshot(message),
+                ApplyJob::Install(snapshot) => rt::block_in_place(|| self.install(snapshot)),
+                ApplyJob::SendSnapshot(message) => {
+                    rt::block_in_place(|| self.send_snapshot(message))
+                }
             };
             if let Err(error) = outcome {
                 // The raft loop may have ended already.
@@ -95,6 +102,9 @@ impl Applier {
             self.applied.index = entry.index;
             self.applied.term = entry.term;
             self.publish();
+            if entry.index.is_multiple_of(YIELD_ENTRIES) {
+                rt::yield_now().await;
+            }
         }
         let _ = self.done.send(Done::Applied(self.applied.index));
         self.maybe_snapshot()
@@ -152,6 +162,8 @@ impl Applier {
         let apply = || self.store().apply(index, term, &request, now);
         let applied = if request.v2.is_some() || request.cluster_version_set.is_some() {
             self.noting_version(apply)
+        } else if may_be_slow(&request) {
+            rt::block_in_place(apply)
         } else {
             apply()
         };
@@ -166,7 +178,7 @@ impl Applier {
             self.server.change_tokens(change);
         }
         if applied.batch_full {
-            commit(self.store())?;
+            rt::block_in_place(|| commit(self.store()))?;
         }
         measures().applied(&request, &applied.response, took);
         if !known {
@@ -354,7 +366,7 @@ impl Applier {
             "local-member-snapshot-index" => applied.snapshot,
             "local-member-snapshot-count" => count);
         // The db must never be older than the newest snapshot.
-        commit(self.store())?;
+        rt::block_in_place(|| commit(self.store()))?;
         let snapshot = snapshots::snapshot(
             self.store(),
             applied.index,
@@ -387,4 +399,13 @@ impl Applier {
             .send_snapshot(message, Box::new(DbSource(db)));
         Ok(())
     }
+}
+
+/// Whether applying a request may touch any number of keys, or wait for a sync.
+fn may_be_slow(request: &InternalRaftRequest) -> bool {
+    request.compaction.is_some()
+        || request.lease_revoke.is_some()
+        || request.range.is_some()
+        || matches!(&request.delete_range, Some(delete) if !delete.range_end.is_empty())
+        || matches!(&request.txn, Some(txn) if !mvcc::is_point_txn(txn))
 }

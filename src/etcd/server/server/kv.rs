@@ -34,9 +34,9 @@ impl Server {
         request: pb::RangeRequest,
     ) -> Result<pb::RangeResponse, EtcdError> {
         mvcc::check_range_request(&request)?;
-        let (asked, begun) = (request.clone(), Instant::now());
-        let outcome = self.read_range(caller, request).await;
-        log::read_range(&asked, &outcome, self.took(begun));
+        let begun = Instant::now();
+        let outcome = self.read_range(caller, &request).await;
+        log::read_range(&request, &outcome, self.took(begun));
         let mut response = outcome?;
         self.fill(&mut response.header);
         Ok(response)
@@ -45,12 +45,17 @@ impl Server {
     async fn read_range(
         &self,
         caller: &Caller,
-        request: pb::RangeRequest,
+        request: &pb::RangeRequest,
     ) -> Result<pb::RangeResponse, EtcdError> {
         if !request.serializable {
             self.linearizable_read_notify().await?;
         }
         let who = self.identify(caller).await?;
+        // Reading one key takes less time than waking a thread.
+        if request.range_end.is_empty() {
+            return Ok(self.0.store.range(&who, request)?);
+        }
+        let request = request.clone();
         self.blocking(move |store| store.range(&who, &request))
             .await
     }
@@ -182,6 +187,9 @@ impl Server {
     /// Waits until everything that was committed in the cluster when this was called
     /// is applied here. A read after it is linearizable.
     pub async fn linearizable_read_notify(&self) -> Result<(), EtcdError> {
+        if self.0.progress.can_read_locally() {
+            return Ok(());
+        }
         let (sender, receiver) = tokio::sync::oneshot::channel();
         self.0.reads.send(sender).map_err(|_| EtcdError::Stopped)?;
         tokio::select! {

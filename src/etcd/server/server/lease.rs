@@ -211,6 +211,9 @@ impl Server {
     /// Waits until everything committed by now is applied, for a second at most.
     pub(crate) async fn wait_applied(&self) -> Result<(), EtcdError> {
         let wanted = self.0.progress.committed();
+        if self.0.progress.applied() >= wanted {
+            return Ok(());
+        }
         let mut applied = self.0.progress.applied.subscribe();
         tokio::select! {
             biased;

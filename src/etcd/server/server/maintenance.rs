@@ -184,8 +184,10 @@ impl Server {
         tokio::select! {
             biased;
             // The others elect someone anyway if this fails.
-            moved = self.move_leader(id) => if let Err(error) = moved {
-                self.log_failed_transfer(&error);
+            moved = self.move_leader(id) => match moved {
+                // Proposals that arrived meanwhile are still on their way to the new leader.
+                Ok(()) => rt::sleep(Duration::from_millis(self.0.config.heartbeat_ms)).await,
+                Err(error) => self.log_failed_transfer(&error),
             },
             () = gone => {}
             () = self.0.stopping.cancelled() => {}

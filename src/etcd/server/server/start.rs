@@ -162,11 +162,13 @@ impl Server {
         let (done, done_receiver) = mpsc::unbounded_channel();
         let tasks = rt::Tasks::default();
         let (disk, disk_jobs) = mpsc::unbounded_channel();
+        let deferred = disk::Deferred::default();
         let files = Disk {
             wal: boot.wal,
             snapshotter: boot.snapshotter,
             keep_segments: config.max_wals,
             keep_snapshots: config.max_snapshots,
+            deferred: deferred.clone(),
         };
         let watched = Watched(self.clone(), "the log thread");
         tasks
@@ -185,15 +187,16 @@ impl Server {
             disk: disk.clone(),
             db_path: boot.db_path,
         };
-        let watched = Watched(self.clone(), "the apply thread");
-        tasks
-            .thread("etcd-apply", watched, applier.run(apply_jobs))
-            .map_err(thread_error)?;
+        tasks.spawn_to_completion(async move {
+            let _watched = Watched(applier.server.clone(), "the apply task");
+            applier.run(apply_jobs).await;
+        });
         tasks.spawn(disk::purge_regularly(disk.clone()));
 
         let (read_states, answers) = mpsc::unbounded_channel();
         let outlets = Outlets {
             disk,
+            deferred,
             apply,
             reads: read_states,
             transport: self.transport(),
