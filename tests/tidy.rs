@@ -78,7 +78,13 @@ const ARROWS: &[(&str, &[&str])] = &[
     ),
     (
         "kube/kubectl",
-        &["base/go", "base/net", "kube/api", "kube/client"],
+        &[
+            "base/go",
+            "base/net",
+            "kube/api",
+            "kube/client",
+            "kube/component",
+        ],
     ),
     ("node/depot", &["base/line"]),
     ("node/sandbox", &[]),
@@ -90,6 +96,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "base/net",
             "kube/api",
             "kube/client",
+            "kube/component",
             "node/sandbox",
         ],
     ),
@@ -175,6 +182,17 @@ struct Ban {
 }
 
 const BANS: &[Ban] = &[
+    Ban {
+        crates: &[
+            "kube/apiserver",
+            "kube/component",
+            "kube/kubectl",
+            "lab/format",
+            "node/kubelet",
+        ],
+        words: &["v1.36", "v1.37"],
+        why: "versions come from the table in kube/api/version.rs",
+    },
     Ban {
         crates: &[
             "kube/api",

@@ -4,6 +4,7 @@
 mod crictl;
 mod probes;
 mod settings;
+mod versions;
 
 use std::{
     io::{Read, Seek, Write},
@@ -398,8 +399,8 @@ fn crictl_and_kubectl_reach_into_containers() {
     has(
         "kubeadm",
         &[
-            "v1.32.",
-            "upload-config --config your-config.yaml' to re-upload it.\n\nCERTIFICATE ",
+            "v1.37.",
+            "upload-config kubeadm --config your-config-file' to re-upload it.\n\nCERTIFICATE ",
             "364d",
             "etcd-ca",
             "EXTERNALLY MANAGED",

@@ -32,3 +32,4 @@ pub mod threeway;
 pub mod time;
 pub mod typed;
 pub mod validate;
+pub mod version;

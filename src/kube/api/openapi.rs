@@ -199,13 +199,15 @@ pub fn v3(registry: &Registry, group: &str, version: &str) -> Option<Value> {
         }
     }
     Some(
-        json!({"openapi": "3.0.0", "info": {"title": "Kubernetes", "version": crate::openapi::VERSION},
+        json!({"openapi": "3.0.0", "info": {"title": "Kubernetes", "version": schema_version()},
         "paths": paths, "components": {"schemas": schemas}}),
     )
 }
 
-/// The version that the documents and `/version` name.
-pub const VERSION: &str = "v1.32.4";
+/// The release whose schemas the documents contain, whichever version the server reports.
+pub fn schema_version() -> String {
+    crate::version::Version::default().release.to_string()
+}
 
 /// The available `/openapi/v3/…` paths.
 pub fn v3_index(registry: &Registry) -> Vec<(String, &str, &str)> {
@@ -251,6 +253,6 @@ pub fn v2(registry: &Registry) -> Value {
             );
         }
     }
-    json!({"swagger": "2.0", "info": {"title": "Kubernetes", "version": VERSION},
+    json!({"swagger": "2.0", "info": {"title": "Kubernetes", "version": schema_version()},
         "paths": paths, "definitions": definitions})
 }

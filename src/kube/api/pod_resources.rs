@@ -42,7 +42,13 @@ fn read(object: &Value, path: &str) -> Amounts {
     map(object, path)
         .into_iter()
         .flatten()
-        .filter_map(|(name, value)| Some((name.clone(), Quantity::parse(value.as_str()?)?)))
+        .filter_map(|(name, value)| {
+            // A static Pod's manifest can have plain numbers.
+            let amount = value
+                .as_str()
+                .map_or_else(|| Quantity::parse(&value.to_string()), Quantity::parse);
+            Some((name.clone(), amount?))
+        })
         .collect()
 }
 

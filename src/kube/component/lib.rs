@@ -15,7 +15,7 @@ mod host;
 
 use go::klog;
 
-pub use host::{hostname, now, now_micro, random, uuid};
+pub use host::{hostname, now, now_micro, random, uuid, version};
 
 /// The main task of a component. An error is logged and ends the process.
 pub type Work = Pin<Box<dyn Future<Output = Result<(), String>>>>;
@@ -78,7 +78,7 @@ fn parse(name: &str, args: &[OsString], table: flags::Table) -> Result<flags::Fl
         );
         return Err(ExitCode::FAILURE);
     } else if flags.switch("version", false) {
-        format!("Kubernetes {}\n", kube_api::openapi::VERSION)
+        format!("Kubernetes {}\n", version())
     } else {
         return Ok(flags);
     };

@@ -8,12 +8,6 @@ use serde_json::Value;
 
 pub use kube_client::{APPLY_PATCH, JSON_PATCH, MERGE_PATCH, STRATEGIC_PATCH};
 
-/// The User-Agent.
-pub const AGENT: &str = concat!(
-    "kubectl/v1.32.3 (linux/amd64) kubedrill/",
-    env!("CARGO_PKG_VERSION")
-);
-
 /// A [`kube_client::Client`] that prints the server's warnings.
 pub struct Client {
     /// `host:port`, as error messages show it.

@@ -1,6 +1,6 @@
 //! The context of a running command: its flags, kubeconfig, client and namespace.
 
-use crate::client::{AGENT, Client};
+use crate::client::Client;
 use crate::error::{Outcome, fail};
 use crate::files;
 use crate::flags::Flags;
@@ -123,7 +123,10 @@ impl Cx {
         if let Some(client) = self.client.get() {
             return Ok(client);
         }
-        let mut config = kube_client::Config::from_context(self.chosen()?, AGENT)?;
+        let mut config = kube_client::Config::from_context(
+            self.chosen()?,
+            &component::version().user_agent("kubectl"),
+        )?;
         if !self.text("as").is_empty() {
             config
                 .headers

@@ -1,5 +1,6 @@
 //! `[cluster]`: the machines of a lab and their names.
 
+use kube_api::version::{RELEASES, Version};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -17,6 +18,42 @@ pub enum Spare {
     Prepared,
     /// Nothing related to etcd.
     Bare,
+}
+
+/// A Kubernetes release such as `"1.37"`, which stands for its newest patch release.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub struct Kubernetes(pub Version);
+
+impl TryFrom<String> for Kubernetes {
+    type Error = String;
+
+    fn try_from(name: String) -> Result<Self, String> {
+        let release = RELEASES.iter().find(|release| release.to_string() == name);
+        release
+            .map(|release| Self(release.latest()))
+            .ok_or_else(|| format!("unknown Kubernetes release {name:?}"))
+    }
+}
+
+impl From<Kubernetes> for String {
+    fn from(kubernetes: Kubernetes) -> Self {
+        kubernetes.0.release.to_string()
+    }
+}
+
+impl JsonSchema for Kubernetes {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
+        "Kubernetes".into()
+    }
+
+    fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+        let choices = RELEASES.each_ref().map(|release| {
+            let description = format!("Kubernetes {}.", release.latest());
+            serde_json::json!({"type": "string", "const": release.to_string(), "description": description})
+        });
+        schemars::json_schema!({ "oneOf": choices })
+    }
 }
 
 /// The machines of the lab.
@@ -38,6 +75,8 @@ pub struct Cluster {
     /// What is installed on the spare machines.
     #[schemars(extend("x-rule" = "lab::cluster"))]
     pub spare_kind: Spare,
+    /// The Kubernetes release of all nodes.
+    pub kubernetes: Kubernetes,
     /// Whether the lab requires users other than root. If the host can't map any, it won't start.
     pub users: bool,
 }
@@ -50,6 +89,7 @@ impl Default for Cluster {
             etcd: 0,
             spare: 0,
             spare_kind: Spare::default(),
+            kubernetes: Kubernetes::default(),
             users: false,
         }
     }

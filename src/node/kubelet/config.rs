@@ -64,7 +64,6 @@ Flags:
       --hostname-override string           The node's name, if it differs from the hostname
       --kubeconfig string                  How to reach the API server (kubeadm: /etc/kubernetes/kubelet.conf)
       --node-ip string                     The node's address
-      --pod-infra-container-image string   Ignored: Pods have no pause container
   -v, --v int                              Ignored: log verbosity
       --version                            Print version information and quit
 ";

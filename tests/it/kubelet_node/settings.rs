@@ -20,7 +20,7 @@ fn a_kubelet_that_is_set_up_wrongly_says_why() {
           cp /root/config $config; cp /root/flags $flags
           systemctl restart kubelet; until_ok answers
         }
-        sed -i 's/containerd.sock/cri-dockerd.sock/' $flags; broken socket
+        sed -i 's/containerd.sock/cri-dockerd.sock/' $config; broken socket
         sed -i 's/^kind: .*/kind: KubeletConfig/' $config; broken kind
         sed -i '/^kind: /d' $config; broken no-kind
         : > $config; broken empty

@@ -4,9 +4,8 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use http::Response;
-use serde_json::json;
 
-use super::{Answer, Body, Context, json_response, text};
+use super::{Answer, Body, Context, text};
 use crate::status::Failure;
 
 const HOOKS: [&str; 9] = [
@@ -87,11 +86,8 @@ pub async fn health(context: &Context, path: &str) -> Answer {
 
 /// `/version`.
 pub fn version() -> Response<Body> {
-    json_response(
-        200,
-        &json!({"major": "1", "minor": "32", "gitVersion": kube_api::openapi::VERSION,
-            "gitCommit": "70d3cc986aa8221cd1dfb1121852688902d3bf53", "gitTreeState": "clean",
-            "buildDate": "2024-12-11T17:59:15Z", "goVersion": "go1.23.3", "compiler": "gc",
-            "platform": if cfg!(target_arch = "aarch64") { "linux/arm64" } else { "linux/amd64" }}),
-    )
+    let mut response = text(200, component::version().server_info().json(""));
+    let json = http::HeaderValue::from_static("application/json");
+    response.headers_mut().insert("content-type", json);
+    response
 }

@@ -57,7 +57,7 @@ fn encode(document: &Value) -> Vec<u8> {
     string(&mut out, 1, "2.0");
     let mut info = Vec::new();
     string(&mut info, 1, "Kubernetes");
-    string(&mut info, 2, kube_api::openapi::VERSION);
+    string(&mut info, 2, &kube_api::openapi::schema_version());
     message(&mut out, 2, &info);
     let mut paths = Vec::new();
     for (path, item) in document["paths"].as_object().into_iter().flatten() {
@@ -93,7 +93,7 @@ fn hash(registry: &Registry, group: &str, version: &str) -> String {
         .iter()
         .all(|kind| kind.is_builtin())
     {
-        return kube_api::openapi::VERSION.to_owned();
+        return kube_api::openapi::schema_version();
     }
     let document = kube_api::openapi::v3(registry, group, version).unwrap_or_default();
     format!("{:X}", Sha256::digest(document.to_string()))

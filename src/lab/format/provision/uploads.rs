@@ -3,15 +3,15 @@
 
 use std::net::Ipv4Addr;
 
-use kube_api::openapi::VERSION;
+use kube_api::version::Version;
 use serde_json::{Value, json};
 
 use super::{KUBELET_CONFIG, POD_SUBNET, SERVICE_SUBNET};
 
 /// The objects as a List in JSON, for `kubectl create`. `external` are the members of an
 /// external etcd; empty means that each control plane has one of its own.
-pub fn uploads(control_planes: &[Ipv4Addr], external: &[Ipv4Addr]) -> String {
-    let configuration = cluster_configuration(control_planes, external);
+pub fn uploads(version: Version, control_planes: &[Ipv4Addr], external: &[Ipv4Addr]) -> String {
+    let configuration = cluster_configuration(version, control_planes, external);
     let mut items = vec![json!({
         "apiVersion": "rbac.authorization.k8s.io/v1",
         "kind": "ClusterRoleBinding",
@@ -85,7 +85,11 @@ fn readers(role: &str, config_map: &str) -> [Value; 2] {
 }
 
 /// The ClusterConfiguration that the nodes would have been made with.
-fn cluster_configuration(control_planes: &[Ipv4Addr], external: &[Ipv4Addr]) -> String {
+fn cluster_configuration(
+    version: Version,
+    control_planes: &[Ipv4Addr],
+    external: &[Ipv4Addr],
+) -> String {
     let etcd = if external.is_empty() {
         json!({ "local": { "dataDir": "/var/lib/etcd" } })
     } else {
@@ -110,7 +114,7 @@ fn cluster_configuration(control_planes: &[Ipv4Addr], external: &[Ipv4Addr]) -> 
         "etcd": etcd,
         "imageRepository": "registry.k8s.io",
         "kind": "ClusterConfiguration",
-        "kubernetesVersion": VERSION,
+        "kubernetesVersion": version.to_string(),
         "networking": {
             "dnsDomain": "cluster.local",
             "podSubnet": POD_SUBNET,
@@ -135,7 +139,8 @@ mod tests {
         let control_planes: Vec<Ipv4Addr> = (1..=control_planes).map(address).collect();
         let members: Vec<Ipv4Addr> = (21..21 + members).map(address).collect();
         let list: Value =
-            serde_json::from_str(&uploads(&control_planes, &members)).expect("it is JSON");
+            serde_json::from_str(&uploads(Version::default(), &control_planes, &members))
+                .expect("it is JSON");
         let text = list["items"][1]["data"]["ClusterConfiguration"].as_str();
         go::yaml::parse_one(text.expect("a text")).expect("it is YAML")
     }
