@@ -55,7 +55,7 @@ pub(crate) fn record_command() -> String {
     format!(".ci/record {test}")
 }
 
-/// The path of a reference program, such as `3.5/etcd`, `3.4/etcdctl` or `k1.32/kubectl`.
+/// The path of a reference program, such as `3.5/etcd`, `3.4/etcdctl` or `k1.37/kubectl`.
 ///
 /// # Panics
 /// If the program is missing. Also outside live mode, so that an everyday test can't come

@@ -1,6 +1,6 @@
 //! Selects the objects that a command operates on: files, `TYPE NAME…`, `TYPE/NAME…`, selectors.
 //!
-//! Reference: `cli-runtime/pkg/resource/builder.go` of Kubernetes 1.32.
+//! Reference: `cli-runtime/pkg/resource/builder.go` of Kubernetes 1.37.
 
 use crate::cx::Cx;
 use crate::discovery;
@@ -443,4 +443,13 @@ pub async fn resolve(cx: &Cx, args: &[String], wanted: Wanted) -> Outcome<(Vec<I
         items = kept;
     }
     Ok((items, errors))
+}
+
+/// Like [`from_files`], but only the objects that match `--selector`.
+pub async fn selected_from_files(cx: &Cx) -> Outcome<Vec<Item>> {
+    let selector = kube_api::selector::LabelSelector::parse(cx.text("selector"))
+        .map_err(|e| Error::Message(e.to_string()))?;
+    let mut items = from_files(cx).await?;
+    items.retain(|item| selector.matches(&item.object["metadata"]["labels"]));
+    Ok(items)
 }

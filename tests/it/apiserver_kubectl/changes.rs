@@ -22,7 +22,7 @@ spec:
 #[test]
 fn what_is_fixed_can_not_be_changed() {
     let cluster = Cluster::start();
-    let ok = |args: &[&str]| cluster.ok("k1.32", args);
+    let ok = |args: &[&str]| cluster.ok("k1.37", args);
     let shop = cluster.write("shop.yaml", SHOP);
     assert_eq!(ok(&["apply", "-f", &shop]), "statefulset.apps/shop created");
     ok(&["run", "p", "--image=nginx"]);
@@ -30,7 +30,7 @@ fn what_is_fixed_can_not_be_changed() {
     ok(&["create", "service", "nodeport", "s", "--tcp=80"]);
     let patch = |kind: &str, patch: &str| {
         let args = ["patch", kind, "-p", patch];
-        cluster.err("k1.32", &args)
+        cluster.err("k1.37", &args)
     };
     for (found, said) in [
         (
@@ -42,7 +42,7 @@ fn what_is_fixed_can_not_be_changed() {
             "The Pod \"p\" is invalid: spec.tolerations: Forbidden: existing toleration can not be modified except its tolerationSeconds",
         ),
         (
-            cluster.err("k1.32", &["set", "image", "job/j", "j=nginx"]),
+            cluster.err("k1.37", &["set", "image", "job/j", "j=nginx"]),
             "field is immutable",
         ),
         (

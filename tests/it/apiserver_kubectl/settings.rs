@@ -7,7 +7,7 @@ use testkit::Transcript;
 
 use super::Cluster;
 
-const VERSION: &str = "k1.32";
+const VERSION: &str = "k1.37";
 
 /// Our kubectl, as the administrator.
 fn ours(cluster: &Cluster, args: &[&str]) -> Command {

@@ -13,6 +13,7 @@ use kube_api::object::{list, text};
 const FORMATS: [&str; 13] = [
     "json",
     "yaml",
+    "kyaml",
     "name",
     "go-template",
     "go-template-file",

@@ -1,6 +1,6 @@
 //! `kubectl get`.
 //!
-//! Reference: `kubectl/pkg/cmd/get/get.go` of Kubernetes 1.32.
+//! Reference: `kubectl/pkg/cmd/get/get.go` of Kubernetes 1.37.
 
 use crate::command::{Action, Arguments, Command};
 use crate::cx::{Cx, put, put_bytes};
@@ -108,15 +108,16 @@ async fn run(cx: &Cx) -> Outcome {
         );
     }
     if cx.bool("show-labels") && !format.is_table() {
-        return fail(
-            "--show-labels option cannot be used with custom output formats".replace(
-                "custom output formats",
-                &format!(
-                    "{} printer",
-                    cx.text("output").split('=').next().unwrap_or_default()
-                ),
-            ),
-        );
+        return fail(format!(
+            "--show-labels option cannot be used with {} printer",
+            cx.text("output")
+        ));
+    }
+    if cx.flags.given("label-columns") && matches!(format, Format::Columns(_)) {
+        return fail(format!(
+            "--label-columns option cannot be used with {} printer",
+            cx.text("output")
+        ));
     }
     let queries = queries(cx).await?;
     if watching {

@@ -1,7 +1,7 @@
 //! `kubectl label`, `kubectl annotate`.
 //!
 //! Reference: `kubectl/pkg/cmd/label/label.go`,
-//! `kubectl/pkg/cmd/annotate/annotate.go` of Kubernetes 1.32.
+//! `kubectl/pkg/cmd/annotate/annotate.go` of Kubernetes 1.37.
 
 use crate::client::MERGE_PATCH;
 use crate::command::{Action, Arguments, Command};
@@ -195,7 +195,7 @@ fn parse(pairs: &[String], labels: bool) -> Outcome<Change> {
 
 fn label_value_problem(value: &str) -> Option<String> {
     if value.len() > 63 {
-        return Some("must be no more than 63 characters".to_owned());
+        return Some("must be no more than 63 bytes".to_owned());
     }
     let bytes = value.as_bytes();
     let edge = |b: Option<&u8>| b.is_none_or(u8::is_ascii_alphanumeric);
@@ -236,7 +236,7 @@ async fn one(
             .iter()
             .filter_map(|(key, value)| {
                 let now = before.get(key)?.as_str()?;
-                (now != value || !labels).then_some((key.as_str(), now))
+                (now != value).then_some((key.as_str(), now))
             })
             .collect();
         if !taken.is_empty() {
@@ -274,15 +274,16 @@ async fn one(
             say(format!("label {} not found.", go::quote(key)))?;
         }
     }
-    let length = |map: &Map<String, Value>| match map.is_empty() {
-        true => 0,
-        false => Value::from(map.clone()).to_string().len(),
-    };
+    let added = change
+        .set
+        .iter()
+        .any(|(key, _)| before.get(key) != after.get(key));
+    let removed = change.remove.iter().any(|key| before.contains_key(key));
     let happened = match labels {
         false => "annotated",
         true if after == before => "not labeled",
-        // As in Google's kubectl: when the object became shorter.
-        true if !cx.bool("overwrite") && length(&after) < length(&before) => "unlabeled",
+        true if added && removed => "modified",
+        true if removed => "unlabeled",
         true => "labeled",
     };
     let mut object = item.object.clone();

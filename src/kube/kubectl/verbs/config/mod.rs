@@ -1,6 +1,6 @@
 //! `kubectl config`. The read-only commands are here, and the editing commands in the submodules.
 //!
-//! Reference: `kubectl/pkg/cmd/config` of Kubernetes 1.32.
+//! Reference: `kubectl/pkg/cmd/config` of Kubernetes 1.37.
 
 mod edit;
 mod entries;

@@ -1,8 +1,8 @@
 //! `kubectl create`: from files, and from flags.
 //!
-//! Reference: `kubectl/pkg/cmd/create` of Kubernetes 1.32. Objects made from flags have the shape
+//! Reference: `kubectl/pkg/cmd/create` of Kubernetes 1.37. Objects made from flags have the shape
 //! that Google's kubectl prints in a client-side dry run: typed structs leave
-//! `creationTimestamp: null`, `resources: {}`, `status: {}`.
+//! `resources: {}`, `status: {}`.
 
 mod binding;
 mod data;
@@ -134,7 +134,7 @@ fn begin(api_version: &str, kind: &str, name: &str) -> Value {
     json!({
         "apiVersion": api_version,
         "kind": kind,
-        "metadata": {"creationTimestamp": null, "name": name},
+        "metadata": {"name": name},
     })
 }
 
@@ -217,7 +217,7 @@ pub fn last_applied(object: &Value) -> String {
 
 async fn files(cx: &Cx) -> Outcome {
     if !cx.text("raw").is_empty() {
-        return raw(cx).await;
+        return raw(cx, Method::POST).await;
     }
     if !cx.flags.has_files() && !cx.flags.given("kustomize") {
         return fail("must specify one of -f and -k");
@@ -233,7 +233,7 @@ async fn files(cx: &Cx) -> Outcome {
     }
     let results = Results::new(cx)?;
     let dry_run = dry_run(cx)?;
-    let items = source::from_files(cx).await?;
+    let items = source::selected_from_files(cx).await?;
     if items.is_empty() {
         return fail("no objects passed to create");
     }
@@ -260,7 +260,8 @@ async fn create_item(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<Value> {
     cx.client()?.post(&path, &object).await
 }
 
-async fn raw(cx: &Cx) -> Outcome {
+/// Sends the file to the path in `--raw`.
+pub async fn raw(cx: &Cx, method: Method) -> Outcome {
     let files = cx.flags.list("filename");
     let [_] = files[..] else {
         return fail("--raw can only use a single local file or stdin");
@@ -270,7 +271,7 @@ async fn raw(cx: &Cx) -> Outcome {
     let headers = [("content-type", "application/json")];
     let answer = cx
         .client()?
-        .bytes(Method::POST, cx.text("raw"), &headers, body)
+        .bytes(method, cx.text("raw"), &headers, body)
         .await?;
     crate::cx::put_bytes(&answer)
 }
@@ -324,7 +325,7 @@ async fn token(cx: &Cx) -> Outcome {
     }
     let request = json!({
         "apiVersion": "authentication.k8s.io/v1", "kind": "TokenRequest",
-        "metadata": {"creationTimestamp": null}, "spec": spec,
+        "metadata": {}, "spec": spec,
     });
     let namespace = cx.namespace()?;
     let path = resources::SERVICE_ACCOUNTS.path(&namespace, name) + "/token";
@@ -338,7 +339,12 @@ async fn token(cx: &Cx) -> Outcome {
         return fail("failed to create token: no token in server response");
     }
     if cx.text("output").is_empty() {
-        return say(token);
+        // A line break is only for people.
+        return if std::io::IsTerminal::is_terminal(&std::io::stdout()) {
+            say(token)
+        } else {
+            crate::cx::put(token)
+        };
     }
     let format = crate::print::Format::from_flags(cx, false)?;
     crate::cx::put(&format.render(cx, &answer)?)

@@ -57,15 +57,24 @@ async fn one(cx: &Cx, item: &Item, revision: i64, format: &Format) -> Outcome<St
     if !matches!(format, Format::Plain) {
         let wanted = sets
             .iter()
-            .rev()
-            .find(|(r, _)| revision == 0 || *r == revision);
-        return match wanted {
-            Some((_, set)) => {
-                let set = crate::source::fetched(&resources::REPLICA_SETS, set.clone());
-                format.render(cx, &set.object)
-            }
-            None => fail("unable to find the specified revision"),
+            .filter(|(number, _)| revision == 0 || *number == revision);
+        let render = |set: &Value| {
+            format.render(
+                cx,
+                &crate::source::fetched(&resources::REPLICA_SETS, set.clone()).object,
+            )
         };
+        let texts = wanted
+            .map(|(_, set)| render(set))
+            .collect::<Outcome<Vec<_>>>()?;
+        if texts.is_empty() && revision > 0 {
+            return fail("unable to find the specified revision");
+        }
+        return Ok(texts.join(if matches!(format, Format::Yaml) {
+            "---\n"
+        } else {
+            ""
+        }));
     }
     let name = item.display();
     if sets.is_empty() {
