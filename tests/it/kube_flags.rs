@@ -1,5 +1,5 @@
 //! The command lines of the control plane and the kubelet. The expected messages are from the
-//! sources of Kubernetes 1.32 (`component-base/cli`, `cmd/kubelet/app`).
+//! sources of Kubernetes 1.37 (`component-base/cli`, `cmd/kubelet/app`).
 
 use assert_cmd::{Command, assert::Assert};
 
@@ -55,4 +55,36 @@ fn arguments_are_refused() {
         "Error: \"kube-scheduler\" does not take any arguments, got [\"false\"]\n"
     );
     assert!(error_of("kubelet start").contains("err=\"unknown command start\""));
+}
+
+#[test]
+fn components_say_why_they_cannot_start() {
+    #[rustfmt::skip]
+    let rows = [
+        ("kube-scheduler", "Neither --kubeconfig nor --master was specified."),
+        ("kube-scheduler --kubeconfig=/missing", "err=\"stat /missing: no such file or directory"),
+        ("kube-scheduler --kubeconfig=/dev/null", "no configuration has been provided"),
+        ("kube-scheduler --feature-gates=A=true", "err=\"unrecognized feature gate: A"),
+        ("kube-scheduler --feature-gates=AllAlpha=true", "has no effect in kubedrill"),
+        ("kube-scheduler --bind-address=x", "flag: failed to parse IP: \"x\""),
+        ("kube-controller-manager --controllers=*,-a", "is not in the list of known controllers"),
+        ("kube-controller-manager --kubeconfig=Cargo.toml --client-ca-file=/missing", "unable to load client CA provider: open /missing"),
+        ("kubelet --feature-gates=A=true", "flags-based config: unrecognized feature gate: A"),
+        ("kubelet --pod-infra-container-image=a", "unknown flag"),
+    ];
+    for (line, message) in rows {
+        let text = error_of(line);
+        assert!(text.contains(message), "{line}: {text}");
+    }
+}
+
+#[test]
+fn flags_depend_on_the_version() {
+    let line = "kubelet --containerd=a --version";
+    assert!(error_of(line).contains("unknown flag"));
+    Command::new(env!("CARGO_BIN_EXE_kubedrill"))
+        .args(line.split(' '))
+        .env(kube_api::version::VARIABLE, "v1.36.1")
+        .assert()
+        .stdout("Kubernetes v1.36.1\n");
 }

@@ -87,7 +87,7 @@ const FLAGS: Table = Table {
         ("event-ttl", Kind::Duration),
         (
             "feature-gates",
-            Kind::Accepted("feature gates are fixed at the 1.32 defaults"),
+            Kind::Accepted("the gates are checked, but keep their defaults"),
         ),
         ("kubelet-certificate-authority", Kind::Value),
         ("kubelet-client-certificate", Kind::Value),
@@ -183,7 +183,7 @@ pub fn run_apiserver(args: Vec<OsString>) -> ExitCode {
 /// The flags are invalid or the port is taken.
 pub fn embedded(args: Vec<String>, kinds: Kinds) -> BoxFuture<'static, Result<(), String>> {
     Box::pin(async move {
-        let flags = FLAGS.parse(&args)?;
+        let flags = FLAGS.parse(component::version().release, &args)?;
         serve(flags, kinds, Box::pin(std::future::pending())).await
     })
 }

@@ -89,7 +89,7 @@ const FLAGS: Table = Table {
         ("controllers", Kind::Value),
         (
             "feature-gates",
-            Kind::Accepted("feature gates are fixed at the 1.32 defaults"),
+            Kind::Accepted("the gates are checked, but keep their defaults"),
         ),
         ("kubeconfig", Kind::Value),
         ("leader-elect", Kind::Switch),
@@ -219,19 +219,33 @@ impl Settings {
         })
     }
 
-    /// Whether a controller is to run, by its name with or without `-controller`.
+    /// Whether a controller is to run, by its name or its older alias.
     /// Source: `IsControllerEnabled`, `staging/src/k8s.io/controller-manager/app/helper.go`, 1.32.
     fn on(&self, name: &str) -> bool {
-        let short = name.trim_end_matches("-controller");
-        let is = |listed: &str| listed == name || listed == short;
+        let is = |listed: &str| full_name(listed) == Some(name);
         let off = |listed: &String| listed.strip_prefix('-').is_some_and(is);
         let all = self.listed.is_empty() || self.listed.iter().any(|listed| listed == "*");
         self.listed.iter().any(|listed| is(listed)) || all && !self.listed.iter().any(off)
     }
 }
 
+/// The full name of one of Kubernetes' controllers, given that or its alias.
+fn full_name(name: &str) -> Option<&'static str> {
+    let mut lines = include_str!("names.txt").lines();
+    lines
+        .find(|line| line.split(' ').any(|known| known == name))?
+        .split(' ')
+        .next()
+}
+
 async fn manage(flags: Flags) -> Result<(), String> {
-    let path = flags.get("kubeconfig").ok_or("--kubeconfig is required")?;
+    for listed in flags.all("controllers") {
+        let name = listed.trim_start_matches('-');
+        if listed != "*" && full_name(name).is_none() {
+            return Err(format!("{name:?} is not in the list of known controllers"));
+        }
+    }
+    let path = component::kubeconfig(&flags)?;
     let client = Client::from_kubeconfig(Path::new(path), "kube-controller-manager")?;
     let settings = Settings::read(&flags)?;
     component::health::serve(&flags, 10257).await?;
@@ -322,6 +336,7 @@ mod tests {
             ("*,bootstrapsigner,tokencleaner", true, true),
             ("*,-deployment", false, true),
             ("-node-lifecycle-controller,*", true, false),
+            ("*,-nodelifecycle", true, false),
             ("deployment-controller", true, false),
             ("deployment,-deployment", true, false),
         ] {
