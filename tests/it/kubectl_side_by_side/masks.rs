@@ -89,9 +89,9 @@ pub fn mask(text: &str) -> String {
     let text = mask_dates(&text.replace(NAME, "NS")).replace("linux/arm64", "linux/amd64");
     let mut out = String::new();
     for line in text.split_inclusive('\n') {
-        let line = &without_build(unstamped(line));
+        let line = without_build(unstamped(line));
         let mut masked = String::new();
-        let mut rest = line;
+        let mut rest = line.as_str();
         while !rest.is_empty() {
             let inside = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | ':' | '+');
             let end = rest.find(|c| !inside(c)).unwrap_or(rest.len());

@@ -307,7 +307,7 @@ fn rule_rows(answer: &Value) -> Vec<Row> {
 /// A request fails.
 async fn whoami(cx: &Cx) -> Outcome {
     let review = json!({"apiVersion": "authentication.k8s.io/v1", "kind": "SelfSubjectReview", "metadata": {}});
-    let mut answer = cx
+    let answer = cx
         .client()?
         .post(&resources::SELF_SUBJECT_REVIEWS.path("", ""), &review)
         .await?;

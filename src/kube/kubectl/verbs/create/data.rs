@@ -8,7 +8,7 @@ use crate::flags;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use go::pflag::{Flag, Kind};
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 use std::path::Path;
 
 const APPEND_HASH_FLAG: Flag = Flag::new(
