@@ -76,6 +76,15 @@ pub fn remove(object: &mut Value, path: &str) -> Option<Value> {
     parent.as_object_mut()?.remove(last)
 }
 
+/// Makes the field at `path` in `to` what it is in `from`, which may mean removing it.
+pub fn copy(from: &Value, to: &mut Value, path: &str) {
+    match at(from, path) {
+        Value::Null if at(to, path).is_null() => {}
+        Value::Null => drop(remove(to, path)),
+        value => set(to, path, value.clone()),
+    }
+}
+
 /// `metadata.name`.
 pub fn name(object: &Value) -> &str {
     text(object, "metadata.name")

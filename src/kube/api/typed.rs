@@ -1,12 +1,9 @@
 //! JSON with fields in Go struct order instead of alphabetical order. Google's kubectl prints the
 //! objects that it generates this way.
-//!
-//! The order is taken from the protobuf field numbers, which match except for a few later
-//! additions.
 
-use crate::protobuf::place;
 use crate::resources;
 use crate::schema::{Struct, Type};
+use crate::tags::place;
 use serde_json::Value;
 use std::fmt::Write as _;
 use std::sync::Arc;

@@ -27,7 +27,7 @@ fn complete(resource: &Resource, mut object: Value) -> Value {
         "metadata.creationTimestamp",
         json!(kube_api::time::rfc3339(now())),
     );
-    resource.apply_defaults(&mut object);
+    resource.prepare(&mut object, None, "", &kube_api::time::rfc3339(now()));
     object
 }
 

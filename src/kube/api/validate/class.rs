@@ -1,7 +1,7 @@
 //! Validation of PriorityClasses and RuntimeClasses. (`pkg/apis/{scheduling,node}/validation`,
 //! 1.37.)
 
-use super::field::{Field, same};
+use super::field::Field;
 use super::scheduling::tolerations;
 use super::{dns_label, internal};
 
@@ -57,14 +57,14 @@ pub(crate) fn runtime(class: &Field<'_>) {
     if class.old.is_none() && !class.at("handler").is_empty() {
         class.at("handler").declared().format(dns_label);
     }
+    super::resources::overhead(&class.at("overhead.podFixed").called("overhead"));
     class.at("scheduling.nodeSelector").labels();
     tolerations(&class.at("scheduling"));
-    let given = class.items("scheduling.tolerations");
-    for (index, toleration) in given.iter().enumerate() {
-        if given[..index]
-            .iter()
-            .any(|other| same(other.value, toleration.value))
-        {
+    for (toleration, repeated) in class.keyed(
+        "scheduling.tolerations",
+        &["key", "operator", "value", "effect"],
+    ) {
+        if repeated {
             toleration.duplicate_text(&internal::json("Toleration", toleration.value), "");
         }
     }

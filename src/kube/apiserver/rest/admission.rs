@@ -58,7 +58,7 @@ pub async fn on_create<'a>(
             return Ok(Some(guard));
         }
         kind if kind.is(&resources::NODES) => node(object),
-        kind if kind.is(&resources::JOBS) => kube_api::defaults::job_selector(object),
+
         kind if kind.is(&resources::CERTIFICATE_SIGNING_REQUESTS) => {
             no_masters(resource, object)?;
             set(object, "spec.username", json!(context.user.name));
@@ -379,31 +379,5 @@ fn mount_token(object: &mut Value) {
             {"downwardAPI": {"items": [{"path": "namespace",
                 "fieldRef": {"apiVersion": "v1", "fieldPath": "metadata.namespace"}}]}}]}}));
         set(object, "spec.volumes", json!(volumes));
-    }
-}
-
-/// The quality-of-service class of a Pod.
-pub fn qos_class(pod: &Value) -> &'static str {
-    let mut any = false;
-    let mut guaranteed = true;
-    for container in list(pod, "spec.containers")
-        .iter()
-        .chain(list(pod, "spec.initContainers"))
-    {
-        let get = |kind: &str, name: &str| {
-            at(container, &format!("resources.{kind}"))
-                .get(name)
-                .cloned()
-        };
-        for name in ["cpu", "memory"] {
-            let (request, limit) = (get("requests", name), get("limits", name));
-            any |= request.is_some() || limit.is_some();
-            guaranteed &= limit.is_some() && (request.is_none() || request == limit);
-        }
-    }
-    match (any, guaranteed) {
-        (false, _) => "BestEffort",
-        (true, true) => "Guaranteed",
-        (true, false) => "Burstable",
     }
 }

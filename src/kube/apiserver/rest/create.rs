@@ -3,7 +3,7 @@
 use component::{now, uuid};
 use http::Response;
 use kube_api::object::{self, set};
-use kube_api::resources::{self, Resource};
+use kube_api::resources::Resource;
 use serde_json::{Value, json};
 
 use super::{Answer, Body, Context, admission, escalation, warn};
@@ -141,28 +141,8 @@ fn identify(context: &Context, resource: &Resource, object: &mut Value) -> Resul
         "metadata.creationTimestamp",
         json!(kube_api::time::rfc3339(now())),
     );
-    if resource.has_generation {
-        set(object, "metadata.generation", json!(1));
-    } else {
-        object::remove(object, "metadata.generation");
-    }
-    Ok(())
-}
 
-/// Resets a new object's status, ignoring what the client sent.
-fn reset_status(resource: &Resource, object: &mut Value) {
-    if resource.has_subresource("status") && !resource.keeps_initial_status {
-        object::remove(object, "status");
-        resource.apply_defaults(object);
-    }
-    if resource.is(&resources::PODS) {
-        let class = admission::qos_class(object);
-        set(
-            object,
-            "status",
-            json!({"phase": "Pending", "qosClass": class}),
-        );
-    }
+    Ok(())
 }
 
 /// POST to a collection.
@@ -187,12 +167,13 @@ pub async fn create_value(
 ) -> Result<Value, Failure> {
     identify(context, resource, &mut object)?;
     resource.apply_defaults(&mut object);
-    reset_status(resource, &mut object);
+
     let name = object::name(&object).to_string();
     admission::namespace_open(context, resource, &name).await?;
     let allocation = admission::on_create(context, resource, &mut object).await?;
     escalation::check(context, resource, None, &object).await?;
-    let errors = resource.validate(&object, None);
+    resource.prepare(&mut object, None, "", &kube_api::time::rfc3339(now()));
+    let errors = resource.validate(&object, None, "");
     if !errors.is_empty() {
         return Err(Failure::invalid(resource, &name, &errors));
     }

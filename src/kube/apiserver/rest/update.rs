@@ -3,7 +3,7 @@
 use component::now;
 use kube_api::object::{self, at, set};
 use kube_api::resources::{self, Resource};
-use kube_api::validate::FieldError;
+
 use serde_json::{Value, json};
 
 use super::create::{decode, parse};
@@ -168,151 +168,27 @@ async fn prepare<'a>(
     old: &Value,
     new: &mut Value,
 ) -> Result<Option<tokio::sync::MutexGuard<'a, ()>>, Failure> {
-    let status = matches!(context.info.subresource.as_str(), "status" | "approval");
-    for field in [
-        "uid",
-        "creationTimestamp",
-        "deletionTimestamp",
-        "deletionGracePeriodSeconds",
-        "generation",
-        "generateName",
-        "namespace",
-        "name",
-        "managedFields",
-    ] {
-        let path = format!("metadata.{field}");
-        let before = at(old, &path).clone();
-        if before.is_null() {
-            object::remove(new, &path);
-        } else {
-            set(new, &path, before);
-        }
-    }
-    let keep = |new: &mut Value, field: &str| match old.get(field) {
-        Some(value) => new[field] = value.clone(),
-        None => {
-            object::remove(new, field);
-        }
-    };
-    if status {
-        // Only the status changes here (and, for Nodes and Pods, some metadata).
-        let fields: Vec<String> = old
-            .as_object()
-            .map(|m| m.keys().cloned().collect())
-            .unwrap_or_default();
-        for field in fields
-            .iter()
-            .filter(|f| !matches!(f.as_str(), "status" | "metadata"))
-        {
-            keep(new, field);
-        }
-        for field in ["ownerReferences", "finalizers"] {
-            let path = format!("metadata.{field}");
-            let before = at(old, &path).clone();
-            if before.is_null() {
-                object::remove(new, &path);
-            } else {
-                set(new, &path, before);
-            }
-        }
-        if resource.is(&resources::CERTIFICATE_SIGNING_REQUESTS) {
-            stamp_conditions(old, new);
-        }
-    } else if resource.has_subresource("status") {
-        keep(new, "status");
-    }
-    // What was approved stays what it was.
-    if resource.is(&resources::CERTIFICATE_SIGNING_REQUESTS) {
-        keep(new, "spec");
-    }
-    if context.info.subresource != "finalize" && resource.is(&resources::NAMESPACES) {
-        let before = at(old, "spec.finalizers").clone();
-        if before.is_null() {
-            object::remove(new, "spec.finalizers");
-        } else {
-            set(new, "spec.finalizers", before);
-        }
-    }
+    let subresource = context.info.subresource.as_str();
+    object::copy(old, new, "metadata.name");
+    object::copy(old, new, "metadata.managedFields");
+    // What another version stored may lack defaults, which must not count as changes.
+    let old = &mut old.clone();
+    resource.apply_defaults(old);
+    resource.apply_defaults(new);
     let mut allocation = None;
-    if !status {
+    if subresource.is_empty() {
         if resource.is(&resources::SERVICES) {
             super::services::keep_addresses(old, new);
         }
-        if !(resource.is(&resources::NAMESPACES) && context.info.subresource == "finalize") {
-            resource.apply_defaults(new);
-        }
         allocation = admission::on_update(context, resource, old, new).await?;
         escalation::check(context, resource, Some(old), new).await?;
-        if resource.has_generation && spec_changed(old, new) {
-            let generation = object::int(old, "metadata.generation").unwrap_or(0) + 1;
-            set(new, "metadata.generation", json!(generation));
-        }
     }
-    let mut errors: Vec<FieldError> = if status {
-        Vec::new()
-    } else {
-        resource.validate(new, Some(old))
-    };
-    finalizers_only_shrink(old, new, &mut errors);
+    resource.prepare(new, Some(old), subresource, &kube_api::time::rfc3339(now()));
+    let errors = resource.validate(new, Some(old), subresource);
     if !errors.is_empty() {
         return Err(Failure::invalid(resource, object::name(new), &errors));
     }
     escalation::signer(context, resource, old, new)?;
     resize::check(context, resource, old, new).await?;
     Ok(allocation)
-}
-
-/// Fills in missing timestamps on conditions.
-fn stamp_conditions(old: &Value, new: &mut Value) {
-    let time = kube_api::time::rfc3339(now());
-    let conditions = new
-        .get_mut("status")
-        .and_then(|status| status.get_mut("conditions"))
-        .and_then(Value::as_array_mut);
-    for condition in conditions.into_iter().flatten() {
-        let before = object::condition(old, object::text(condition, "type"))
-            .filter(|before| before["status"] == condition["status"]);
-        let since = before.map_or(time.as_str(), |b| object::text(b, "lastTransitionTime"));
-        object::set_default(condition, "lastTransitionTime", json!(since));
-        object::set_default(condition, "lastUpdateTime", json!(time));
-    }
-}
-
-fn spec_changed(old: &Value, new: &Value) -> bool {
-    let rest = |object: &Value| {
-        let mut object = object.clone();
-        for field in [
-            "metadata",
-            "status",
-            "kind",
-            "apiVersion",
-            kube_api::apply::MARK,
-        ] {
-            object::remove(&mut object, field);
-        }
-        object
-    };
-    rest(old) != rest(new)
-}
-
-/// While an object is being deleted, no finalizer may be added.
-fn finalizers_only_shrink(old: &Value, new: &Value, errors: &mut Vec<FieldError>) {
-    if !object::deleting(old) {
-        return;
-    }
-    let before = object::list(old, "metadata.finalizers");
-    let added: Vec<&Value> = object::list(new, "metadata.finalizers")
-        .iter()
-        .filter(|f| !before.contains(f))
-        .collect();
-    if !added.is_empty() {
-        let names: Vec<String> = added.iter().map(ToString::to_string).collect();
-        errors.push(FieldError::forbidden(
-            "metadata.finalizers",
-            &format!(
-                "no new finalizers can be added if the object is being deleted, found new finalizers []string{{{}}}",
-                names.join(", ")
-            ),
-        ));
-    }
 }
