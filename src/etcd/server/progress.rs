@@ -1,7 +1,7 @@
 //! The member's raft progress, and the requests waiting on it.
 
 use std::{
-    collections::HashMap,
+    collections::{BTreeMap, HashMap},
     sync::{
         Arc, Mutex, PoisonError,
         atomic::{AtomicBool, AtomicU64, Ordering},
@@ -108,6 +108,12 @@ impl Waiters {
             // The caller may be gone.
             let _ = sender.send(outcome);
         }
+    }
+
+    /// Closes the channels of all waiters.
+    pub(crate) fn clear(&self) {
+        // In a fixed order, so that simulations are repeatable.
+        drop(self.lock().drain().collect::<BTreeMap<_, _>>());
     }
 
     /// Whether the request has a waiter.

@@ -272,3 +272,30 @@ fn a_swapped_state_does_not_disturb_watches() {
     let seen = drain(&stream).concat();
     assert!(seen.contains("a=1:3") && seen.contains("a=9:11"), "{seen}");
 }
+
+#[test]
+fn watches_of_the_same_keys_share_one_encoding() {
+    let bench = Bench::new();
+    bench.put("a", "1");
+    bench.put("b", "1");
+    let (stream, _) = stream(&bench);
+    for end in ["c", "c", ""] {
+        stream.create(&watch("a", end, 0)).unwrap();
+    }
+    bench.delete("a", "z");
+    let taken = stream.take_shared(9).unwrap();
+    assert!(std::ptr::eq(
+        taken[0].events.encoded(),
+        taken[1].events.encoded()
+    ));
+    for (at, count) in [(0, 2), (2, 1)] {
+        let response = pb::WatchResponse {
+            events: taken[0].events[..count].to_vec(),
+            ..Default::default()
+        };
+        assert_eq!(
+            taken[at].events.encoded(),
+            prost::Message::encode_to_vec(&response)
+        );
+    }
+}

@@ -1,20 +1,24 @@
-//! The client and metrics ports: gRPC and HTTP side by side (`embed/serve.go`).
+//! HTTP on the client and metrics ports (`embed/serve.go`).
 
 use std::sync::Arc;
 
 use axum::{extract::Request, response::Response};
 use http::{HeaderValue, Method, StatusCode, header};
 
-use super::{gateway::Gateway, gauges, health, peer::version, serve::Remote, v2::V2Handler};
+use super::{
+    gateway::Gateway,
+    gauges, health,
+    peer::version,
+    serve::{Remote, is_grpc},
+    v2::V2Handler,
+};
 use crate::answer;
-use crate::{metrics, rpc, server::Server};
+use crate::{metrics, server::Server};
 
 /// What a client port serves.
 pub struct ClientHandler {
     /// The member.
     pub server: Server,
-    /// gRPC; `None` on a port for HTTP only.
-    pub grpc: Option<rpc::Context>,
     /// Whether HTTP is served here; not if `--listen-client-http-urls` has a port of its own.
     pub http: bool,
     /// The gRPC JSON gateway; `None` without `--enable-grpc-gateway`.
@@ -27,27 +31,10 @@ pub struct ClientHandler {
     pub host_whitelist: Vec<String>,
 }
 
-/// Whether a request is a gRPC call.
-#[must_use]
-pub fn is_grpc(request: &Request) -> bool {
-    request.version() == http::Version::HTTP_2
-        && request
-            .headers()
-            .get(header::CONTENT_TYPE)
-            .and_then(|value| value.to_str().ok())
-            .is_some_and(|value| value.starts_with("application/grpc"))
-}
-
 impl ClientHandler {
     /// Handles one request.
     pub async fn handle(self: Arc<Self>, request: Request) -> Response {
-        if is_grpc(&request) {
-            return match &self.grpc {
-                Some(grpc) => grpc.call(request).await,
-                None => answer::not_found(),
-            };
-        }
-        if !self.http {
+        if !self.http || is_grpc(&request) {
             return answer::not_found();
         }
         if let Some(refused) = self.refuse_host(&request) {
@@ -57,8 +44,7 @@ impl ClientHandler {
         let mut response = if request.method() == Method::OPTIONS {
             answer::status(StatusCode::OK)
         } else {
-            // Boxed, so that gRPC calls don't pay for the size of this future.
-            Box::pin(self.http(request)).await
+            self.http(request).await
         };
         if let Some(origin) = origin {
             let headers = response.headers_mut();

@@ -8,7 +8,8 @@ use std::{
     time::Duration,
 };
 
-use axum::Router;
+use axum::{Router, extract::Request};
+use http::header;
 use net::Stream;
 use net::http::{Handler, Server};
 use net::tls::{Certificate, ServerConfig};
@@ -20,6 +21,7 @@ use x509_parser::prelude::{FromDer, X509Certificate};
 
 use crate::{
     flags::url::Url,
+    rpc,
     tls::{PeerCheck, TlsError, TlsInfo},
 };
 
@@ -176,13 +178,58 @@ pub enum UnexpectedTls {
 /// The first byte of a TLS handshake record.
 const TLS_HANDSHAKE: u8 = 0x16;
 
+/// What a listener serves.
+pub struct Routes {
+    /// A member's gRPC services, which bypass the router to save its allocations.
+    pub(crate) grpc: Option<rpc::Context>,
+    pub(crate) router: Router,
+}
+
+impl From<Router> for Routes {
+    fn from(router: Router) -> Self {
+        Self { grpc: None, router }
+    }
+}
+
+impl Routes {
+    fn handler(&self, remote: Remote) -> Handler {
+        // One reference count per connection, instead of several that all threads share.
+        let (grpc, router) = (self.grpc.clone().map(Arc::new), self.router.clone());
+        Arc::new(move |request| {
+            let mut request = request.map(axum::body::Body::new);
+            if let Some(grpc) = grpc.clone()
+                && is_grpc(&request)
+            {
+                if let Some(name) = remote.common_name.clone() {
+                    request.extensions_mut().insert(rpc::CommonName(name));
+                }
+                return Box::pin(async move { grpc.call(request).await });
+            }
+            request.extensions_mut().insert(remote.clone());
+            let response = router.clone().oneshot(request);
+            Box::pin(async { response.await.unwrap_or_else(|never| match never {}) })
+        })
+    }
+}
+
+/// Whether a request is a gRPC call.
+#[must_use]
+pub fn is_grpc(request: &Request) -> bool {
+    request.version() == http::Version::HTTP_2
+        && request
+            .headers()
+            .get(header::CONTENT_TYPE)
+            .and_then(|value| value.to_str().ok())
+            .is_some_and(|value| value.starts_with("application/grpc"))
+}
+
 /// Serves connections until `stop.graceful`, then waits for those that are open.
 pub async fn serve(
     listener: Listener,
     tls: Option<TlsEndpoint>,
     unexpected_tls: UnexpectedTls,
     http2: Http2,
-    router: Router,
+    routes: impl Into<Routes>,
     stop: Stop,
 ) {
     let connections = TaskTracker::new();
@@ -190,7 +237,7 @@ pub async fn serve(
         tls,
         unexpected_tls,
         server: Server::new(http2).with_inline_handlers(),
-        router,
+        routes: routes.into(),
         stop: stop.clone(),
     });
     loop {
@@ -232,7 +279,7 @@ struct Connections {
     tls: Option<TlsEndpoint>,
     unexpected_tls: UnexpectedTls,
     server: Server,
-    router: Router,
+    routes: Routes,
     stop: Stop,
 }
 
@@ -270,16 +317,12 @@ impl Connections {
             }
             stream = Box::new(buffered);
         }
-        let router = self.router.clone();
-        let handler: Handler = Arc::new(move |mut request| {
-            request.extensions_mut().insert(remote.clone());
-            let response = router.clone().oneshot(request.map(axum::body::Body::new));
-            Box::pin(async { response.await.unwrap_or_else(|never| match never {}) })
-        });
-        let graceful = Box::pin(self.stop.graceful.cancelled());
+        let handler = self.routes.handler(remote);
+        // Polling a token locks it, so each connection has its own.
+        let graceful = Box::pin(self.stop.graceful.child_token().cancelled_owned());
         tokio::select! {
             () = self.server.serve_until(stream, handler, graceful) => {}
-            () = self.stop.now.cancelled() => {}
+            () = self.stop.now.child_token().cancelled_owned() => {}
         }
     }
 }

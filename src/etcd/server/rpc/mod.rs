@@ -21,7 +21,6 @@ use tonic::{Code, Request, Status, metadata::MetadataMap};
 pub(crate) use counts::time_calls;
 
 use crate::{
-    http::serve::Remote,
     metrics::{self, Cell},
     server::{Caller, EtcdError, Server},
 };
@@ -134,7 +133,7 @@ impl Context {
 
     /// Completes with an error when the server ends a stream.
     fn interrupted(&self, needs_leader: bool) -> net::BoxFuture<'static, Status> {
-        let (context, stopping) = (self.clone(), self.server.stopping());
+        let (context, stopping) = (self.clone(), self.server.stopping().child_token());
         Box::pin(async move {
             tokio::select! {
                     biased;
@@ -156,6 +155,10 @@ impl Context {
     }
 }
 
+/// A request extension: the common name in the client's verified certificate.
+#[derive(Clone)]
+pub(crate) struct CommonName(pub(crate) String);
+
 /// Identifies the caller from a request's metadata and connection.
 fn caller<T>(request: &Request<T>) -> Caller {
     let metadata = request.metadata();
@@ -163,10 +166,10 @@ fn caller<T>(request: &Request<T>) -> Caller {
     let token = metadata
         .get("token")
         .or_else(|| metadata.get("authorization"));
-    let remote = request.extensions().get::<Remote>();
+    let name = request.extensions().get::<CommonName>();
     Caller::client(
         token.map(|token| String::from_utf8_lossy(token.as_encoded_bytes()).into_owned()),
-        remote.and_then(|remote| remote.common_name.clone()),
+        name.map(|name| name.0.clone()),
     )
 }
 

@@ -161,7 +161,7 @@ impl Context {
         };
         if let Some(name) = head.headers.get("grpc-encoding")
             && name != "identity"
-            && name != ""
+            && !name.is_empty()
         {
             let text = format!("grpc: Decompressor is not installed for grpc-encoding {name:?}");
             return Status::unimplemented(text).into_http();

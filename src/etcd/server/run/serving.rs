@@ -17,11 +17,13 @@ use super::{
 use crate::{
     flags::{Options, url::Url},
     http::{
-        client::{ClientHandler, is_grpc, monitoring},
+        client::{ClientHandler, monitoring},
         gateway::Gateway,
         gauges,
         peer::PeerHandler,
-        serve::{Http2, Listener, Stop, TlsEndpoint, UnexpectedTls, serve as serve_connections},
+        serve::{
+            Http2, Listener, Routes, Stop, TlsEndpoint, UnexpectedTls, serve as serve_connections,
+        },
         v2::V2Handler,
     },
     log, rpc,
@@ -261,16 +263,9 @@ fn serve_peers(
         server: server.clone(),
         transport,
     };
-    let grpc = grpc.clone();
     let router = Router::new().fallback(move |request: Request| {
-        let (handler, grpc) = (handler.clone(), grpc.clone());
-        async move {
-            if is_grpc(&request) {
-                grpc.call(request).await
-            } else {
-                handler.handle(request).await
-            }
-        }
+        let handler = handler.clone();
+        async move { handler.handle(request).await }
     });
     let (stop, mut tasks, mut addresses) = (Stop::default(), JoinSet::new(), Vec::new());
     for (listener, tls) in ports {
@@ -283,7 +278,10 @@ fn serve_peers(
             tls,
             UnexpectedTls::BadRequest,
             http2(options),
-            router.clone(),
+            Routes {
+                grpc: Some(grpc.clone()),
+                router: router.clone(),
+            },
             stop.clone(),
         ));
     }
@@ -314,7 +312,6 @@ fn serve_clients(
         crate::info!("embed/serve.go:104", "ready to serve client requests");
         let handler = Arc::new(ClientHandler {
             server: server.clone(),
-            grpc: (!port.http_only).then(|| grpc.clone()),
             http: port.http_only || !split,
             gateway: options.grpc_gateway.then(|| Gateway { grpc: grpc.clone() }),
             v2: options.enable_v2.then(|| V2Handler::new(server.clone())),
@@ -342,7 +339,10 @@ fn serve_clients(
             port.tls,
             UnexpectedTls::Close,
             http2(options),
-            router,
+            Routes {
+                grpc: (!port.http_only).then(|| grpc.clone()),
+                router,
+            },
             clients.0.clone(),
         ));
     }

@@ -226,7 +226,7 @@ impl Applier {
             "quota-size-bytes" => self.server.0.config.quota_backend_bytes);
         let server = self.server.clone();
         rt::spawn(async move {
-            server.raise_nospace().await;
+            server.clone().raise_nospace().await;
             server.0.waiters.tell(id, Outcome::Applied(result));
         });
         Ok(())

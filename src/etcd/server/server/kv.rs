@@ -13,7 +13,7 @@ use wire::{
     raftpb::ConfChange,
 };
 
-use super::{Caller, EtcdError, Server};
+use super::{BoxFuture, Caller, EtcdError, Server};
 use crate::progress::{Outcome, Waiter};
 use crate::rt;
 use crate::{
@@ -213,36 +213,45 @@ impl Server {
 
     /// Like [`Server::propose`], but fails and raises the NOSPACE alarm if the request could exceed
     /// the quota (etcd's `quota.go` and `v3rpc/quota.go`).
-    pub(crate) async fn propose_within_quota(
+    pub(crate) fn propose_within_quota(
         &self,
         caller: &Caller,
         request: InternalRaftRequest,
-    ) -> Result<Response, EtcdError> {
-        if !self.0.store.within_quota(mvcc::request_cost(&request)) {
-            let server = self.clone();
-            rt::spawn(async move { server.raise_nospace().await });
-            return Err(EtcdError::NoSpace);
-        }
-        self.propose(caller, request).await
+    ) -> impl Future<Output = Result<Response, EtcdError>> {
+        self.submit(caller, mvcc::request_cost(&request), Box::new(request))
     }
 
     /// Proposes a NOSPACE alarm for this member.
-    pub(crate) async fn raise_nospace(&self) {
+    pub(crate) fn raise_nospace(self) -> BoxFuture<'static, ()> {
         let alarm = pb::AlarmRequest {
             member_id: self.id(),
             action: AlarmAction::Activate.into(),
             alarm: AlarmType::Nospace.into(),
         };
         // If this fails the next write raises it again.
-        let _ = self.alarm(&Caller::nobody(), alarm).await;
+        Box::pin(async move { drop(self.alarm(&Caller::nobody(), alarm).await) })
     }
 
     /// Proposes a request with the caller's identity, and waits until this member has applied it.
-    pub(crate) async fn propose(
+    pub(crate) fn propose(
         &self,
         caller: &Caller,
-        mut request: InternalRaftRequest,
+        request: InternalRaftRequest,
+    ) -> impl Future<Output = Result<Response, EtcdError>> {
+        self.submit(caller, 0, Box::new(request))
+    }
+
+    /// The request is boxed because it is large, and every enclosing future would hold a copy.
+    async fn submit(
+        &self,
+        caller: &Caller,
+        cost_bytes: u64,
+        mut request: Box<InternalRaftRequest>,
     ) -> Result<Response, EtcdError> {
+        if !self.0.store.within_quota(cost_bytes) {
+            rt::spawn(self.clone().raise_nospace());
+            return Err(EtcdError::NoSpace);
+        }
         let progress = &self.0.progress;
         if progress.committed() > progress.applied() + MAX_APPLY_GAP {
             return Err(EtcdError::TooManyRequests);
@@ -258,6 +267,7 @@ impl Server {
             auth_revision: who.revision,
         });
         let data = Bytes::from(request.encode_to_vec());
+        drop(request);
         if data.len() > self.0.config.max_request_bytes {
             return Err(EtcdError::RequestTooLarge);
         }
@@ -306,7 +316,6 @@ impl Server {
             biased;
             outcome = waiting => outcome,
             () = rt::sleep(self.request_timeout()) => Err(self.timeout_error(started)),
-            () = self.0.stopping.cancelled() => Err(EtcdError::Stopped),
         };
         if !matches!(outcome, Ok(Outcome::Applied(_) | Outcome::Changed(_))) {
             measures().proposals_failed.inc();

@@ -299,6 +299,8 @@ impl Server {
     async fn end(self, tasks: rt::Tasks) {
         self.0.stopping.cancelled().await;
         tasks.shutdown().await;
+        // The inbox is closed by now, so later proposals fail by themselves.
+        self.0.waiters.clear();
         self.transport().stop();
         let db = self.0.db.lock().clone();
         let closed = self.blocking(move |store| {

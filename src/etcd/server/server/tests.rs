@@ -1,5 +1,6 @@
 mod crash;
 mod crossing;
+mod fast_paths;
 mod network;
 mod process;
 
