@@ -1,8 +1,10 @@
 //! Our API server must answer as kube-apiserver 1.37 does. [`server`] starts either one, and
 //! [`rows`] describes the tables of requests in `apiserver_conformance/*.rows`.
 
+mod hostile;
 pub mod rows;
 pub mod server;
+mod watchers;
 
 use server::{Server, Setup, Side};
 use testkit::Transcript;
@@ -25,5 +27,26 @@ pub fn compare_tables(name: &str, setup: &Setup<'_>, tables: &[&str]) {
 
 #[test]
 fn requests_get_the_reference_answers() {
-    compare_tables("requests", &Setup::default(), &["writes"]);
+    compare_tables(
+        "requests",
+        &Setup::default(),
+        &["writes", "lists", "patches", "apply", "tables", "discovery"],
+    );
+}
+
+#[test]
+fn future_versions_and_timeouts_get_the_reference_answers() {
+    let table = rows::read("waits");
+    compare("waits", &Setup::default(), &|server| {
+        std::thread::scope(|scope| {
+            let rows = table.lines().filter(|line| !line.starts_with('#'));
+            let running = Vec::from_iter(rows.map(|row| {
+                scope.spawn(move || (row, rows::run(server, row).answer(row).to_owned()))
+            }));
+            running
+                .into_iter()
+                .map(|row| row.join().expect("an answer"))
+                .collect()
+        })
+    });
 }

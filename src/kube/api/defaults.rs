@@ -11,7 +11,7 @@ mod pod;
 mod types;
 
 pub(crate) use pod::pod;
-pub(crate) use types::normalize;
+pub(crate) use types::{normalize, zero};
 
 pub(crate) fn node(object: &mut Value) {
     if let capacity @ Value::Object(_) = at(object, "status.capacity").clone() {

@@ -14,7 +14,7 @@ pub mod flags;
 pub mod image;
 pub mod jsonpath;
 pub mod kubeconfig;
-mod names;
+pub mod names;
 pub mod object;
 pub mod openapi;
 pub mod patch;

@@ -101,13 +101,17 @@ fn merge_rules(name: &str, definition: &mut Value) {
         } else {
             "merge"
         });
-        if rule.merge_key.is_empty() {
-            property["x-kubernetes-list-type"] = json!("set");
-        } else {
+        if !rule.merge_key.is_empty() {
             property["x-kubernetes-patch-merge-key"] = json!(rule.merge_key);
-            property["x-kubernetes-list-type"] = json!("map");
-            property["x-kubernetes-list-map-keys"] = json!(rule.apply_keys);
         }
+        property["x-kubernetes-list-type"] = json!(match schema::apply_keys(name, field) {
+            None => "atomic",
+            Some([]) => "set",
+            Some(keys) => {
+                property["x-kubernetes-list-map-keys"] = json!(keys);
+                "map"
+            }
+        });
     }
 }
 

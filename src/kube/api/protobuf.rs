@@ -25,6 +25,9 @@ pub enum ProtobufError {
     /// A kind that is not known here.
     #[error("no kind is registered for the type in the message")]
     UnknownKind,
+    /// The message exceeds the caller's limit.
+    #[error("document contains too many values")]
+    TooLarge,
 }
 
 struct Reader<'a>(&'a [u8]);
@@ -91,8 +94,8 @@ fn text(bytes: &[u8]) -> Value {
     Value::from(String::from_utf8_lossy(bytes).into_owned())
 }
 
-/// Reads a whole message with its envelope.
-pub fn decode(bytes: &[u8]) -> Result<Value, ProtobufError> {
+/// Reads a whole message with its envelope, if it has at most `max_values` values.
+pub fn decode(bytes: &[u8], mut max_values: usize) -> Result<Value, ProtobufError> {
     let body = bytes.strip_prefix(b"k8s\0").ok_or(ProtobufError::Prefix)?;
     let (mut api_version, mut kind, mut raw) = (String::new(), String::new(), &[][..]);
     let mut reader = Reader(body);
@@ -122,7 +125,7 @@ pub fn decode(bytes: &[u8]) -> Result<Value, ProtobufError> {
     };
     let root = root.ok_or(ProtobufError::UnknownKind)?;
     let mut object = Map::new();
-    message(&root, &root.name, raw, &mut object)?;
+    message(&root, &root.name, raw, &mut object, &mut max_values)?;
     object.insert("apiVersion".to_string(), json!(api_version));
     object.insert("kind".to_string(), json!(kind));
     Ok(Value::Object(object))
@@ -149,6 +152,7 @@ fn message(
     table: &str,
     bytes: &[u8],
     out: &mut Map<String, Value>,
+    left: &mut usize,
 ) -> Result<(), ProtobufError> {
     let fields = tags::of(table);
     let mut reader = Reader(bytes);
@@ -158,13 +162,13 @@ fn message(
         };
         let Some(kind) = shape.fields.get(field.name) else {
             if let (Some(inline), Wire::Bytes(inner)) = (&field.inline, content) {
-                message(shape, inline, inner, out)?;
+                message(shape, inline, inner, out, left)?;
             }
             continue;
         };
         match kind {
             Type::List(item) => {
-                let value = value(item, content, "")?.unwrap_or_else(|| empty(item));
+                let value = value(item, content, "", left)?.unwrap_or_else(|| empty(item));
                 let list = out.entry(field.name).or_insert_with(|| json!([]));
                 if let Value::Array(items) = list {
                     items.push(value);
@@ -174,7 +178,7 @@ fn message(
                 let Wire::Bytes(entry) = content else {
                     return Err(ProtobufError::Malformed);
                 };
-                let (key, value) = map_entry(item, entry)?;
+                let (key, value) = map_entry(item, entry, left)?;
                 let map = out.entry(field.name).or_insert_with(|| json!({}));
                 map[key] = value;
             }
@@ -182,7 +186,7 @@ fn message(
                 // Unlike JSON, protobuf has every field that isn't a pointer.
                 let is_set =
                     |value: &Value| field.pointer || value.is_object() || *value != empty(kind);
-                if let Some(value) = value(kind, content, field.name)?.filter(is_set) {
+                if let Some(value) = value(kind, content, field.name, left)?.filter(is_set) {
                     out.insert(field.name.to_owned(), value);
                 }
             }
@@ -201,7 +205,11 @@ fn empty(kind: &Type) -> Value {
     }
 }
 
-fn map_entry(item: &Type, bytes: &[u8]) -> Result<(String, Value), ProtobufError> {
+fn map_entry(
+    item: &Type,
+    bytes: &[u8],
+    left: &mut usize,
+) -> Result<(String, Value), ProtobufError> {
     let (mut key, mut found) = (String::new(), None);
     let mut reader = Reader(bytes);
     while let Some((number, content)) = reader.field()? {
@@ -214,11 +222,13 @@ fn map_entry(item: &Type, bytes: &[u8]) -> Result<(String, Value), ProtobufError
                         let mut items = Vec::new();
                         let mut reader = Reader(bytes);
                         while let Some((_, content)) = reader.field()? {
-                            items.push(value(inner, content, "")?.unwrap_or_else(|| empty(inner)));
+                            items.push(
+                                value(inner, content, "", left)?.unwrap_or_else(|| empty(inner)),
+                            );
                         }
                         Some(Value::Array(items))
                     }
-                    (item, content) => value(item, content, "")?,
+                    (item, content) => value(item, content, "", left)?,
                 };
             }
             _ => {}
@@ -228,7 +238,13 @@ fn map_entry(item: &Type, bytes: &[u8]) -> Result<(String, Value), ProtobufError
 }
 
 /// One value; `None` if it is null in JSON. `field` is empty for items of lists and maps.
-fn value(kind: &Type, content: Wire<'_>, field: &str) -> Result<Option<Value>, ProtobufError> {
+fn value(
+    kind: &Type,
+    content: Wire<'_>,
+    field: &str,
+    left: &mut usize,
+) -> Result<Option<Value>, ProtobufError> {
+    *left = left.checked_sub(1).ok_or(ProtobufError::TooLarge)?;
     Ok(match (kind, content) {
         (Type::Text, Wire::Bytes(bytes)) => Some(text(bytes)),
         (Type::Bytes, Wire::Bytes(bytes)) => Some(json!(
@@ -257,14 +273,15 @@ fn value(kind: &Type, content: Wire<'_>, field: &str) -> Result<Option<Value>, P
             let mut found = None;
             while let Some((_, content)) = reader.field()? {
                 if let Wire::Bytes(raw) = content {
-                    found = serde_json::from_slice(raw).ok();
+                    found = go::json::parse(raw, *left, &mut |_, _| *left = left.saturating_sub(1))
+                        .ok();
                 }
             }
             found
         }
         (Type::Struct(shape), Wire::Bytes(bytes)) => {
             let mut inner = Map::new();
-            message(shape, &shape.name, bytes, &mut inner)?;
+            message(shape, &shape.name, bytes, &mut inner, left)?;
             Some(Value::Object(inner))
         }
         _ => return Err(ProtobufError::Malformed),
@@ -329,14 +346,14 @@ mod tests {
         let kind = [field(1, b"v1"), field(2, b"ConfigMap")].concat();
         let bytes = [b"k8s\0".to_vec(), field(1, &kind), field(2, &raw)].concat();
         assert_eq!(
-            decode(&bytes),
+            decode(&bytes, 100),
             Ok(
                 json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}, "data": {"k": "v"}})
             )
         );
-        assert_eq!(decode(b"{}"), Err(ProtobufError::Prefix));
+        assert_eq!(decode(b"{}", 100), Err(ProtobufError::Prefix));
         assert_eq!(
-            decode(&bytes[..bytes.len() - 1]),
+            decode(&bytes[..bytes.len() - 1], 100),
             Err(ProtobufError::Malformed)
         );
     }

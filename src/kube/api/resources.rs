@@ -82,7 +82,7 @@ pub struct Subresource {
     /// The last segment of its path.
     pub name: Cow<'static, str>,
     /// Empty if the subresource is known only from discovery.
-    verbs: &'static [&'static str],
+    pub verbs: &'static [&'static str],
     /// Group, version and kind of its body; `None` if that is the object itself.
     body: Option<[&'static str; 3]>,
 }
@@ -246,6 +246,16 @@ impl Resource {
             crate::defaults::normalize(&shape, object);
         }
         (self.defaults)(object);
+    }
+
+    /// An object of this kind in which nothing is set.
+    pub fn blank(&self) -> Value {
+        let mut blank = self
+            .shape()
+            .map(|shape| crate::defaults::zero(&shape))
+            .unwrap_or_default();
+        blank["metadata"] = serde_json::Map::new().into();
+        self.typed(&blank)
     }
 
     /// A copy of `object` with `apiVersion` and `kind`, which the items of a list lack.

@@ -82,13 +82,7 @@ impl Resource {
 
 /// The fields that describe the desired state.
 fn content(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
-    const OTHERS: [&str; 5] = [
-        "apiVersion",
-        "kind",
-        "metadata",
-        "status",
-        crate::apply::MARK,
-    ];
+    const OTHERS: [&str; 4] = ["apiVersion", "kind", "metadata", "status"];
     let fields = object.as_object().into_iter().flatten();
     fields.filter(|(field, _)| !OTHERS.contains(&field.as_str()))
 }

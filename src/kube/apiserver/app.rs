@@ -14,7 +14,7 @@ use serde_json::Value;
 use crate::authn::Authenticator;
 use crate::authz::Authorizer;
 use crate::cache::Cache;
-use crate::etcd::{Etcd, EtcdError};
+use crate::etcd::{Etcd, EtcdError, Written};
 use crate::fresh::Fresh;
 use crate::kinds::Kinds;
 use crate::status::Failure;
@@ -103,9 +103,9 @@ pub fn suffix(count: usize) -> String {
 impl From<EtcdError> for Failure {
     fn from(error: EtcdError) -> Failure {
         match error {
-            EtcdError::Compacted => Failure::expired(
-                "The provided continue parameter is too old to display a consistent list result. You can start a new list without the continue parameter.",
-            ),
+            EtcdError::Compacted => {
+                Failure::expired("The resourceVersion for the provided list is too old.")
+            }
             other => Failure::storage(other.to_string()),
         }
     }
@@ -161,23 +161,62 @@ impl App {
 
     /// A resource's cache, after briefly waiting for it to catch up with etcd.
     pub async fn fresh(&self, resource: &Resource) -> Result<Arc<Cache>, Failure> {
-        let cache = self.cache(resource);
-        cache.start();
+        self.cache(resource).start();
         let revision = self.etcd.revision(&resource.key_prefix("")).await?;
+        self.cache_at(resource, revision).await
+    }
+
+    /// A resource's cache, after briefly waiting for it to reach a revision.
+    pub async fn cache_at(
+        &self,
+        resource: &Resource,
+        revision: i64,
+    ) -> Result<Arc<Cache>, Failure> {
+        let cache = self.cache(resource);
         if cache.wait(revision, Duration::from_secs(3)).await {
             Ok(cache)
         } else {
-            Err(Failure {
-                details: serde_json::json!({"retryAfterSeconds": 1}),
-                ..Failure::new(
-                    504,
-                    "Timeout",
-                    format!(
-                        "Too large resource version: {revision}, current: {}",
-                        cache.revision()
-                    ),
-                )
-            })
+            Err(Failure::future_version(revision, cache.revision()))
+        }
+    }
+
+    /// Stores an object and updates its resource version. False if the stored one is no longer at
+    /// `revision` (0: absent).
+    pub async fn write(
+        &self,
+        resource: &Resource,
+        object: &mut Value,
+        revision: i64,
+    ) -> Result<bool, Failure> {
+        use kube_api::object::{name, namespace, remove, set};
+        // A client may watch from the version that it gets back, so the history must begin earlier.
+        let cache = self.cache(resource);
+        if !cache.is_started() {
+            cache.wait(0, Duration::from_secs(3)).await;
+        }
+        let key = resource.key(namespace(object), name(object));
+        let lease = if resource.expires {
+            self.etcd.lease(self.settings.event_ttl).await?
+        } else {
+            0
+        };
+        loop {
+            match self.etcd.put(&key, stored(object), revision, lease).await {
+                Ok(Written::Done(revision)) => {
+                    set(
+                        object,
+                        "metadata.resourceVersion",
+                        revision.to_string().into(),
+                    );
+                    return Ok(true);
+                }
+                Ok(Written::Lost) => return Ok(false),
+                // As in Kubernetes, the record of owners is given up to make the object fit.
+                Err(EtcdError::Other(why))
+                    if why.contains("large")
+                        && remove(object, "metadata.managedFields").is_some() => {}
+                Err(error) => return Err(error.into()),
+            }
         }
     }
 

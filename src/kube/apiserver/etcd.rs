@@ -19,6 +19,8 @@ use wire::mvccpb::KeyValue;
 use crate::encryption::Encryption;
 use crate::fresh::Fresh;
 
+mod compact;
+
 /// Why an etcd request failed.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum EtcdError {

@@ -11,6 +11,7 @@ mod encryption;
 mod etcd;
 mod fresh;
 mod kinds;
+mod notes;
 mod protobuf;
 mod request;
 mod rest;

@@ -78,6 +78,7 @@ const FLAGS: Table = Table {
         ),
         ("etcd-cafile", Kind::Value),
         ("etcd-certfile", Kind::Value),
+        ("etcd-compaction-interval", Kind::Duration),
         ("etcd-keyfile", Kind::Value),
         (
             "etcd-prefix",
@@ -422,6 +423,8 @@ async fn serve(flags: Flags, kinds: Kinds, mut stop: BoxFuture<'static, ()>) -> 
     })?;
     fill_caches(&app).await;
     tokio::spawn(Arc::clone(&app).drop_unused_caches());
+    let interval = Duration::from_millis(flags.duration_ms("etcd-compaction-interval", 300_000));
+    tokio::spawn(app.etcd.clone().compact_every(interval));
     klog::info(&format!("Serving securely on {address}"));
     let hook = Arc::clone(&app);
     tokio::spawn(async move {

@@ -79,6 +79,8 @@ pub struct Cluster {
     pub kubernetes: Kubernetes,
     /// Whether the lab requires users other than root. If the host can't map any, it won't start.
     pub users: bool,
+    /// Whether to turn off the API servers' compaction of etcd, for checks that read old revisions.
+    pub keep_history: bool,
 }
 
 impl Default for Cluster {
@@ -91,6 +93,7 @@ impl Default for Cluster {
             spare_kind: Spare::default(),
             kubernetes: Kubernetes::default(),
             users: false,
+            keep_history: false,
         }
     }
 }
@@ -160,6 +163,20 @@ impl Cluster {
                 "lab::no-api",
                 &message,
                 "expected a control plane in [cluster]",
+            );
+        }
+    }
+
+    /// Reports a check that reads old revisions in a cluster that compacts them.
+    pub fn require_history(self, table: &Table<'_>, key: &str) {
+        self.require_kubernetes(table, key);
+        if self.control_planes > 0 && !self.keep_history {
+            let message = format!("`{key}` reads old revisions, which the API server compacts");
+            table.error(
+                key,
+                "lab::cluster",
+                &message,
+                "expected `keep_history = true` in [cluster]",
             );
         }
     }

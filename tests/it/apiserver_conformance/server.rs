@@ -116,6 +116,7 @@ pub struct Server {
     pub port: u16,
     pub runtime: tokio::runtime::Runtime,
     channels: Mutex<HashMap<String, Arc<Channel>>>,
+    side: Side,
     cluster: Arc<Cluster>,
 }
 
@@ -180,6 +181,11 @@ impl Server {
         Self::join(Arc::new(Cluster::start()), side, setup)
     }
 
+    /// Starts another API server on the same etcd.
+    pub fn another(&self, setup: &Setup<'_>) -> Self {
+        Self::join(Arc::clone(&self.cluster), self.side, setup)
+    }
+
     fn join(cluster: Arc<Cluster>, side: Side, setup: &Setup<'_>) -> Self {
         for (name, text) in setup.files {
             fs::write(cluster.directory.path().join(name), text).expect("a file");
@@ -210,6 +216,7 @@ impl Server {
             port,
             runtime: runtime.expect("a runtime"),
             channels: Mutex::default(),
+            side,
             cluster,
         };
         server.process.await_text("Serving securely on");

@@ -66,6 +66,18 @@ fn fields(shape: &Struct, tags: &[Tag], map: &mut Map<String, Value>) {
     }
 }
 
+/// The JSON of a struct's zero value, without defaults.
+pub(crate) fn zero(shape: &Struct) -> Value {
+    let field = |tag: &Tag| {
+        let kind = shape.fields.get(tag.name)?;
+        Some(match (kind, unset(tag, kind)?) {
+            (Type::Struct(inner), Value::Object(_)) => (tag.name, zero(inner)),
+            (_, value) => (tag.name, value),
+        })
+    };
+    tags::of(&shape.name).iter().filter_map(field).collect()
+}
+
 fn is_unset(tag: &Tag, kind: &Type, value: &Value) -> bool {
     match (kind, value) {
         (_, Value::Null) => true,

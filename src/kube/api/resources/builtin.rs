@@ -10,7 +10,7 @@ use k8s_openapi::api;
 
 use super::builder::of;
 use super::{Resource, Subresource};
-use crate::table::{self, AGE, Column, NAME, integer, rows, string, wide, workload};
+use crate::table::{self, AGE, Column, NAME, boolean, integer, rows, string, wide, workload};
 use crate::validate::{self, dns_label, path_segment, status, warnings};
 use crate::{autoscaling, defaults, events, strategy};
 
@@ -34,7 +34,7 @@ kinds! {
     CONFIG_MAPS = of::<api::core::v1::ConfigMap>()
         .short(&["cm"])
         .rules(validate::config::config_map)
-        .table(rows::config_map, &[integer("Data"), AGE]);
+        .table(rows::config_map, &[string("Data"), AGE]);
     ENDPOINTS = of::<api::core::v1::Endpoints>()
         .short(&["ep"])
         .stored_at("services/endpoints")
@@ -85,7 +85,7 @@ kinds! {
         .strategy(strategy::claim)
         .status_rules(status::claim)
         .warn(warnings::claim)
-        .table(rows::claim, &[
+        .table(table::storage::claim, &[
             string("Status"), string("Volume"), string("Capacity"), string("Access Modes"),
             string("StorageClass"), string("VolumeAttributesClass"), AGE, wide("VolumeMode"),
         ]);
@@ -96,7 +96,7 @@ kinds! {
         .rules(validate::persistent_volume::volume)
         .strategy(strategy::persistent_volume)
         .warn(warnings::persistent_volume)
-        .table(rows::volume, &[
+        .table(table::storage::volume, &[
             string("Capacity"), string("Access Modes"), string("Reclaim Policy"), string("Status"),
             string("Claim"), string("StorageClass"), string("VolumeAttributesClass"),
             string("Reason"), AGE, wide("VolumeMode"),
@@ -156,7 +156,7 @@ kinds! {
         .defaults(defaults::secret)
         .rules(validate::config::secret)
         .warn(warnings::secret)
-        .table(rows::secret, &[string("Type"), integer("Data"), AGE]);
+        .table(rows::secret, &[string("Type"), string("Data"), AGE]);
     SERVICE_ACCOUNTS = of::<api::core::v1::ServiceAccount>()
         .short(&["sa"])
         .subresources(&[
@@ -164,7 +164,7 @@ kinds! {
         ])
         .defaults(defaults::service_account)
         .warn(warnings::service_account)
-        .table(rows::service_account, &[integer("Secrets"), AGE]);
+        .columns(&[AGE]);
     SERVICES = of::<api::core::v1::Service>()
         .short(&["svc"])
         .category("all")
@@ -182,6 +182,52 @@ kinds! {
             string("Type"), string("Cluster-IP"), string("External-IP"), string("Port(s)"), AGE,
             SELECTOR,
         ]);
+
+    CONTROLLER_REVISIONS = of::<api::apps::v1::ControllerRevision>()
+        .rules(validate::workload::revision)
+        .table(workload::revision, &[string("Controller"), string("Revision"), AGE]);
+    DAEMON_SETS = of::<api::apps::v1::DaemonSet>()
+        .short(&["ds"])
+        .category("all")
+        .subresources(&[STATUS])
+        .generation()
+        .defaults(defaults::daemon_set)
+        .rules(validate::workload::daemon_set)
+        .strategy(strategy::daemon_set)
+        .status_rules(status::daemon_set)
+        .warn(warnings::daemon_set)
+        .table(workload::daemon_set, &[
+            integer("Desired"), integer("Current"), integer("Ready"), integer("Up-to-date"),
+            integer("Available"), string("Node Selector"), AGE, CONTAINERS, IMAGES, SELECTOR,
+        ]);
+    DEPLOYMENTS = of::<api::apps::v1::Deployment>()
+        .short(&["deploy"])
+        .category("all")
+        .subresources(&[SCALE, STATUS])
+        .generation()
+        .defaults(defaults::deployment)
+        .rules(validate::workload::deployment)
+        .strategy(strategy::deployment)
+        .status_rules(status::deployment)
+        .warn(warnings::workload)
+        .table(workload::deployment, &[
+            string("Ready"), string("Up-to-date"), string("Available"), AGE, CONTAINERS, IMAGES,
+            SELECTOR,
+        ]);
+    REPLICA_SETS = replica_set(of::<api::apps::v1::ReplicaSet>())
+        .short(&["rs"])
+        .rules(validate::workload::replica_set);
+    STATEFUL_SETS = of::<api::apps::v1::StatefulSet>()
+        .short(&["sts"])
+        .category("all")
+        .subresources(&[SCALE, STATUS])
+        .generation()
+        .name_format(dns_label)
+        .defaults(defaults::stateful_set)
+        .rules(validate::workload::stateful_set)
+        .status_rules(status::stateful_set)
+        .warn(warnings::stateful_set)
+        .table(workload::stateful_set, &[string("Ready"), AGE, CONTAINERS, IMAGES]);
 
     EVENTS_V1 = event(of::<api::events::v1::Event>())
         .converted(&EVENTS, events::to_events_v1, events::to_core)
@@ -212,7 +258,7 @@ kinds! {
         .rules(validate::job::cron_job)
         .warn(warnings::cron_job)
         .table(workload::cron_job, &[
-            string("Schedule"), string("Timezone"), string("Suspend"), integer("Active"),
+            string("Schedule"), string("Timezone"), boolean("Suspend"), integer("Active"),
             string("Last Schedule"), AGE, CONTAINERS, IMAGES, SELECTOR,
         ]);
     JOBS = of::<api::batch::v1::Job>()
@@ -297,10 +343,15 @@ kinds! {
         .rules(validate::storage::driver)
         .conditional_updates()
         .strategy(|new, write| strategy::count_changes(new, write, "spec"))
-        .warn(warnings::driver);
+        .warn(warnings::driver)
+        .table(table::storage::driver, &[
+            boolean("AttachRequired"), boolean("PodInfoOnMount"), boolean("StorageCapacity"),
+            string("TokenRequests"), boolean("RequiresRepublish"), string("Modes"), AGE,
+        ]);
     CSI_NODES = of::<api::storage::v1::CSINode>()
         .rules(validate::storage::node)
-        .conditional_updates();
+        .conditional_updates()
+        .table(table::storage::node, &[integer("Drivers"), AGE]);
     CSI_STORAGE_CAPACITIES = of::<api::storage::v1::CSIStorageCapacity>()
         .rules(validate::storage::capacity)
         .conditional_updates()
@@ -309,7 +360,7 @@ kinds! {
         .short(&["sc"])
         .rules(validate::storage::class)
         .warn(warnings::storage_class)
-        .table(rows::storage_class, &[
+        .table(table::storage::class, &[
             string("Provisioner"), string("ReclaimPolicy"), string("VolumeBindingMode"),
             string("AllowVolumeExpansion"), AGE,
         ]);
@@ -318,7 +369,10 @@ kinds! {
         .rules(validate::storage::attachment)
         .conditional_updates()
         .strategy(strategy::status_only)
-        .status_rules(status::attachment);
+        .status_rules(status::attachment)
+        .table(table::storage::attachment, &[
+            string("Attacher"), string("PV"), string("Node"), boolean("Attached"), AGE,
+        ]);
     VOLUME_ATTRIBUTES_CLASSES = of::<api::storage::v1::VolumeAttributesClass>()
         .short(&["vac"])
         .rules(validate::storage::attributes_class)
@@ -329,59 +383,20 @@ kinds! {
     VALIDATING_WEBHOOK_CONFIGURATIONS =
         webhooks(of::<api::admissionregistration::v1::ValidatingWebhookConfiguration>());
 
-    CONTROLLER_REVISIONS = of::<api::apps::v1::ControllerRevision>()
-        .rules(validate::workload::revision)
-        .table(workload::revision, &[string("Controller"), integer("Revision"), AGE]);
-    DAEMON_SETS = of::<api::apps::v1::DaemonSet>()
-        .short(&["ds"])
-        .category("all")
-        .subresources(&[STATUS])
-        .generation()
-        .defaults(defaults::daemon_set)
-        .rules(validate::workload::daemon_set)
-        .strategy(strategy::daemon_set)
-        .status_rules(status::daemon_set)
-        .warn(warnings::daemon_set)
-        .table(workload::daemon_set, &[
-            integer("Desired"), integer("Current"), integer("Ready"), integer("Up-to-date"),
-            integer("Available"), string("Node Selector"), AGE, CONTAINERS, IMAGES, SELECTOR,
-        ]);
-    DEPLOYMENTS = of::<api::apps::v1::Deployment>()
-        .short(&["deploy"])
-        .category("all")
-        .subresources(&[SCALE, STATUS])
-        .generation()
-        .defaults(defaults::deployment)
-        .rules(validate::workload::deployment)
-        .strategy(strategy::deployment)
-        .status_rules(status::deployment)
-        .warn(warnings::workload)
-        .table(workload::deployment, &[
-            string("Ready"), integer("Up-to-date"), integer("Available"), AGE, CONTAINERS, IMAGES,
-            SELECTOR,
-        ]);
-    REPLICA_SETS = replica_set(of::<api::apps::v1::ReplicaSet>())
-        .short(&["rs"])
-        .rules(validate::workload::replica_set);
-    STATEFUL_SETS = of::<api::apps::v1::StatefulSet>()
-        .short(&["sts"])
-        .category("all")
-        .subresources(&[SCALE, STATUS])
-        .generation()
-        .name_format(dns_label)
-        .defaults(defaults::stateful_set)
-        .rules(validate::workload::stateful_set)
-        .status_rules(status::stateful_set)
-        .warn(warnings::stateful_set)
-        .table(workload::stateful_set, &[string("Ready"), AGE, CONTAINERS, IMAGES]);
-
     PRIORITY_CLASSES = of::<api::scheduling::v1::PriorityClass>()
         .short(&["pc"])
         .rules(validate::class::priority)
         .strategy(strategy::priority_class)
         .table(rows::priority_class, &[
-            string("Value"), string("Global-Default"), AGE, string("PreemptionPolicy"),
+            integer("Value"), boolean("Global-Default"), AGE, string("PreemptionPolicy"),
         ]);
+
+    LEASES = of::<api::coordination::v1::Lease>()
+        .rules(validate::event::lease)
+        .created_by_put()
+        .conditional_updates()
+        .any_finalizers()
+        .table(rows::lease, &[string("Holder"), AGE]);
 
     RUNTIME_CLASSES = of::<api::node::v1::RuntimeClass>()
         .rules(validate::class::runtime)
@@ -390,13 +405,6 @@ kinds! {
         .any_finalizers()
         .warn(warnings::runtime_class)
         .columns(&[string("Handler").at(".handler"), AGE]);
-
-    LEASES = of::<api::coordination::v1::Lease>()
-        .rules(validate::event::lease)
-        .created_by_put()
-        .conditional_updates()
-        .any_finalizers()
-        .table(rows::lease, &[string("Holder"), AGE]);
 
     ENDPOINT_SLICES = of::<api::discovery::v1::EndpointSlice>()
         .generation()
@@ -411,14 +419,28 @@ kinds! {
         .generation()
         .rules(validate::flow::schema)
         .strategy(strategy::status_only)
-        .status_rules(status::flow);
+        .status_rules(status::flow)
+        .table(table::flow::schema, &[
+            string("PriorityLevel"), string("MatchingPrecedence"), string("DistinguisherMethod"),
+            AGE, string("MissingPL"),
+        ]);
     PRIORITY_LEVEL_CONFIGURATIONS = of::<api::flowcontrol::v1::PriorityLevelConfiguration>()
         .subresources(&[STATUS])
         .generation()
         .rules(validate::flow::level)
         .strategy(strategy::status_only)
-        .status_rules(status::flow);
+        .status_rules(status::flow)
+        .table(table::flow::level, &[
+            string("Type"), string("NominalConcurrencyShares"), string("Queues"),
+            string("HandSize"), string("QueueLengthLimit"), AGE,
+        ]);
 }
+
+/// The body of the `scale` subresource. It is in no registry, because it has no path of its own.
+pub static SCALES: LazyLock<Resource> = LazyLock::new(|| {
+    let columns = [integer("Desired"), integer("Available"), AGE];
+    of::<api::autoscaling::v1::Scale>().table(workload::scale, &columns)
+});
 
 // What several kinds have in common.
 
@@ -435,19 +457,14 @@ const IMAGES: Column = wide("Images");
 const SELECTOR: Column = wide("Selector");
 
 fn event(kind: Resource) -> Resource {
-    let fields = [
-        "involvedObject.kind",
-        "involvedObject.namespace",
-        "involvedObject.name",
-        "involvedObject.uid",
-        "involvedObject.apiVersion",
-        "involvedObject.resourceVersion",
-        "involvedObject.fieldPath",
-        "reason",
-        "reportingComponent",
-        "source",
-        "type",
-    ];
+    let (target, sources): (_, &[_]) = match kind.group.as_str() {
+        "" => ("involvedObject", &["reportingComponent", "source"]),
+        _ => ("regarding", &["reportingController"]),
+    };
+    let mut kind = kind.selectable(&[sources, &["reason", "type"]].concat());
+    for field in "apiVersion fieldPath kind name namespace resourceVersion uid".split(' ') {
+        kind.selectable_fields.push(format!("{target}.{field}"));
+    }
     let columns = [
         string("Last Seen"),
         string("Type"),
@@ -463,7 +480,6 @@ fn event(kind: Resource) -> Resource {
     kind.short(&["ev"])
         .expiring()
         .created_by_put()
-        .selectable(&fields)
         .table(rows::event, &columns)
 }
 

@@ -45,7 +45,6 @@ fn only_for_collection(old: &Value, new: &Value) -> bool {
         ] {
             object::remove(&mut object, &format!("metadata.{field}"));
         }
-        object::remove(&mut object, kube_api::apply::MARK);
         object
     };
     rest(old) == rest(new)

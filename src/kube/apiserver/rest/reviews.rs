@@ -5,7 +5,6 @@ use kube_api::object::{at, set, text};
 use kube_api::resources::Resource;
 use serde_json::{Value, json};
 
-use super::create::{decode, parse};
 use super::{Answer, Context, formatted};
 use crate::authz::Attributes;
 use crate::status::Failure;
@@ -13,8 +12,7 @@ use crate::user::User;
 
 /// POST of a review.
 pub async fn review(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
-    let mut object = parse(context, bytes)?;
-    decode(context, resource, &mut object)?;
+    let mut object = super::codec::object(context, resource, bytes)?;
     match resource.kind.as_str() {
         "SelfSubjectAccessReview" => access(context, &mut object, &context.user)?,
         "SubjectAccessReview" | "LocalSubjectAccessReview" => {

@@ -1,115 +1,15 @@
-//! Subresources that are not simply parts of the object: scale, binding, eviction,
+//! Subresources that are not simply parts of the object: binding, eviction,
 //! token, approval.
 
 use component::{now, uuid};
-use http::Method;
 use kube_api::object::{self, at, set, text};
 use kube_api::resources::Resource;
-use kube_api::selector::selector_text;
 use kube_api::validate::FieldError;
 use serde_json::{Value, json};
 
-use super::create::parse;
-use super::update::change;
+use super::codec::parse;
 use super::{Answer, Context, delete, formatted};
 use crate::status::{self, Failure};
-
-/// The `Scale` of a workload.
-fn scale_of(object: &Value) -> Value {
-    let selector = at(object, "spec.selector");
-    let selector = if selector["matchLabels"].is_object() || selector["matchExpressions"].is_array()
-    {
-        selector_text(selector)
-    } else {
-        // A ReplicationController's selector is a plain map.
-        selector_text(&json!({"matchLabels": selector}))
-    };
-    let meta = |field: &str| at(object, &format!("metadata.{field}")).clone();
-    json!({"kind": "Scale", "apiVersion": "autoscaling/v1",
-        "metadata": {"name": meta("name"), "namespace": meta("namespace"), "uid": meta("uid"),
-            "resourceVersion": meta("resourceVersion"), "creationTimestamp": meta("creationTimestamp")},
-        "spec": {"replicas": object::int(object, "spec.replicas").unwrap_or(0)},
-        "status": {"replicas": object::int(object, "status.replicas").unwrap_or(0),
-            "selector": selector}})
-}
-
-/// GET, PUT and PATCH of `…/scale`.
-pub async fn scale(
-    context: &Context,
-    resource: &Resource,
-    method: &Method,
-    bytes: &[u8],
-) -> Answer {
-    let (namespace, name) = (&context.info.namespace, &context.info.name);
-    if *method == Method::GET {
-        let found = context.app.read(resource, namespace, name).await?;
-        let (object, _) = found.ok_or_else(|| Failure::not_found(resource, name))?;
-        return Ok(formatted(200, &scale_of(&object), context.accept.yaml));
-    }
-    let patch: Value = if context.content_type == "application/apply-patch+yaml" {
-        let text = String::from_utf8_lossy(bytes);
-        go::yaml::parse_documents(&text)
-            .map_err(|e| Failure::bad_request(e.to_string()))?
-            .into_iter()
-            .next()
-            .unwrap_or(Value::Null)
-    } else {
-        match context.content_type.as_str() {
-            ""
-            | "application/json"
-            | "application/yaml"
-            | "application/vnd.kubernetes.protobuf" => parse(context, bytes)?,
-            _ => serde_json::from_slice(bytes).map_err(|e| Failure::bad_request(e.to_string()))?,
-        }
-    };
-    let put = *method == Method::PUT;
-    let version = object::resource_version(&patch).to_string();
-    let retry = version.is_empty() || !put;
-    let mut make = |old: &Value| {
-        let current = scale_of(old);
-        let wanted = if put {
-            patch.clone()
-        } else if context.content_type == "application/json-patch+json" {
-            kube_api::patch::json_patch(&current, &patch)
-                .map_err(|e| Failure::bad_request(e.to_string()))?
-        } else {
-            kube_api::patch::merge_patch(&current, &patch)
-        };
-        let replicas = match at(&wanted, "spec.replicas") {
-            Value::Null => 0,
-            Value::Number(n) if n.is_i64() => n.as_i64().unwrap_or(0),
-            _ => {
-                return Err(Failure::bad_request(
-                    "Scale in version \"v1\" cannot be handled as a Scale: json: cannot unmarshal string into Go struct field ScaleSpec.spec.replicas of type int32",
-                ));
-            }
-        };
-        if replicas < 0 {
-            let error = FieldError::invalid(
-                "spec.replicas",
-                &json!(replicas),
-                "must be greater than or equal to 0",
-            );
-            return Err(Failure::invalid_kind(
-                "autoscaling",
-                "Scale",
-                name,
-                &[error],
-            ));
-        }
-        let mut new = old.clone();
-        set(&mut new, "spec.replicas", json!(replicas));
-        let given = object::resource_version(&wanted);
-        if given.is_empty() {
-            object::remove(&mut new, "metadata.resourceVersion");
-        } else {
-            set(&mut new, "metadata.resourceVersion", json!(given));
-        }
-        Ok(new)
-    };
-    let changed = change(context, resource, retry, &mut make).await?;
-    Ok(formatted(200, &scale_of(&changed), context.accept.yaml))
-}
 
 /// POST of `pods/<name>/binding`, which assigns a Pod to a node.
 pub async fn bind(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
@@ -168,7 +68,7 @@ pub async fn bind(context: &Context, resource: &Resource, bytes: &[u8]) -> Answe
     Ok(formatted(201, &status::success(201), context.accept.yaml))
 }
 
-/// Like [`change`], but without the split of spec and status and without validation.
+/// Like [`super::update::change`], but without the split of spec and status and without validation.
 async fn write_whole(
     context: &Context,
     resource: &Resource,

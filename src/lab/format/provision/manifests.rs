@@ -173,9 +173,14 @@ pub fn etcd(name: &str, address: Ipv4Addr, initial_cluster: &str, state: &str) -
 }
 
 /// `kube-apiserver.yaml`; `etcd_servers` are URLs with commas between them.
-pub fn apiserver(version: Version, address: Ipv4Addr, etcd_servers: &str) -> String {
+pub fn apiserver(
+    version: Version,
+    address: Ipv4Addr,
+    etcd_servers: &str,
+    keep_history: bool,
+) -> String {
     let pki = "/etc/kubernetes/pki";
-    let command = [
+    let mut command = vec![
         "kube-apiserver".to_owned(),
         format!("--advertise-address={address}"),
         "--allow-privileged=true".into(),
@@ -205,6 +210,10 @@ pub fn apiserver(version: Version, address: Ipv4Addr, etcd_servers: &str) -> Str
         format!("--tls-cert-file={pki}/apiserver.crt"),
         format!("--tls-private-key-file={pki}/apiserver.key"),
     ];
+    if keep_history {
+        command.push("--etcd-compaction-interval=0".into());
+        command[1..].sort();
+    }
     Pod {
         name: "kube-apiserver",
         image: &version.image("kube-apiserver"),
@@ -212,7 +221,7 @@ pub fn apiserver(version: Version, address: Ipv4Addr, etcd_servers: &str) -> Str
             "kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint",
             format!("{address}:6443"),
         )),
-        command: command.to_vec(),
+        command,
         probes: format!("{address} 6443 HTTPS /livez /readyz /livez"),
         cpu: "250m",
         memory: None,

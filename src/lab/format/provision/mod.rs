@@ -144,7 +144,12 @@ pub fn nodes(
     for (name, address) in &control {
         let mut node = kubernetes_node(version, session, engine, name, *address);
         node.files.extend(control_plane_files(
-            version, &pki, name, *address, external,
+            version,
+            &pki,
+            name,
+            *address,
+            external,
+            cluster.keep_history,
         )?);
         if !stacked.is_empty() {
             node.files
@@ -271,6 +276,7 @@ fn control_plane_files(
     name: &str,
     address: Ipv4Addr,
     external: &[(String, Ipv4Addr)],
+    keep_history: bool,
 ) -> Result<Vec<File>, Error> {
     let mut files = Vec::new();
     if !external.is_empty() {
@@ -329,7 +335,7 @@ fn control_plane_files(
     for (pod, text) in [
         (
             "kube-apiserver",
-            manifests::apiserver(version, address, &servers),
+            manifests::apiserver(version, address, &servers, keep_history),
         ),
         (
             "kube-controller-manager",
