@@ -20,7 +20,7 @@ fn applet(name: &OsStr) -> Option<Applet> {
         "apt" | "apt-cache" | "apt-get" => depot::run_apt,
         "crictl" => kubelet::run_crictl,
         "curl" => depot::run_curl,
-        "etcd" => etcd_server::run,
+        "etcd" => |args| etcd_proxy::run(&args).unwrap_or_else(|| etcd_server::run(args)),
         "etcdctl" => etcd_ctl::run_etcdctl,
         "etcdutl" => etcd_ctl::run_etcdutl,
         "kube-apiserver" => apiserver::run_apiserver,

@@ -52,6 +52,16 @@ const ARROWS: &[(&str, &[&str])] = &[
             "etcd/wire",
         ],
     ),
+    (
+        "etcd/proxy",
+        &[
+            "base/go",
+            "base/net",
+            "etcd/ctl",
+            "etcd/server",
+            "etcd/wire",
+        ],
+    ),
     ("kube/api", &["base/go"]),
     ("kube/component", &["base/go", "base/net", "kube/api"]),
     (
@@ -209,6 +219,7 @@ const BANS: &[Ban] = &[
     Ban {
         crates: &[
             "etcd/ctl",
+            "etcd/proxy",
             "etcd/server",
             "kube/api",
             "kube/apiserver",
@@ -235,6 +246,7 @@ const BANS: &[Ban] = &[
     Ban {
         crates: &[
             "etcd/ctl",
+            "etcd/proxy",
             "etcd/server",
             "kube/apiserver",
             "kube/client",

@@ -4,6 +4,7 @@
 
 mod archive;
 pub mod built;
+pub mod fuzz;
 mod recording;
 mod reference;
 mod transcript;

@@ -31,6 +31,8 @@ mod urls;
 mod v2;
 mod version;
 
+pub use client::client_records;
+
 use std::ffi::OsString;
 use std::process::ExitCode;
 

@@ -67,6 +67,17 @@ impl Store {
         self.compactions.lock().pending()
     }
 
+    /// The hashes of the last ten compactions since the store was opened, oldest first. A
+    /// compaction that was scheduled before the previous one had finished has none.
+    pub fn compaction_hashes(&self) -> Vec<crate::KvHash> {
+        self.compactions.lock().hashes()
+    }
+
+    /// The hash of the revisions that the last finished compaction read; 0 before the first.
+    pub fn last_compaction_hash(&self) -> u32 {
+        self.compactions.lock().last_hash
+    }
+
     /// Does a bounded part of the oldest scheduled compaction; true if there is more to do.
     /// etcd pauses 10 ms between steps, so that writes aren't held up.
     pub fn compact_step(&self) -> Result<bool> {

@@ -2,10 +2,12 @@
 
 #![forbid(unsafe_code)]
 
-mod answer;
+pub mod answer;
 mod clock;
 mod error;
 pub mod flags;
+#[cfg(any(test, feature = "fuzz"))]
+pub mod fuzz;
 pub mod http;
 pub mod log;
 mod measures;
@@ -24,4 +26,4 @@ pub mod transport;
 mod v2_stats;
 pub mod version;
 
-pub use run::run;
+pub use run::{notify_ready, run};

@@ -7,8 +7,10 @@
 //! The sink is global, since a process runs one member and every task needs to log. Until
 //! [`install`] is called, `warn` and above go to standard error.
 
+mod journal;
 mod raft;
 mod request;
+mod rotation;
 
 use std::{
     fmt,
@@ -27,6 +29,7 @@ use serde_json::Value;
 
 pub use raft::{leader_changed, raft_logger};
 pub(crate) use request::{applied, read_range, read_txn};
+pub use rotation::Rotation;
 
 /// Log severity, in zap's order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -84,6 +87,10 @@ pub enum Output {
     Stdout,
     /// Appended to a file, which is created if necessary.
     File(PathBuf),
+    /// The same, with `--enable-log-rotation`.
+    Rotated(PathBuf, Rotation),
+    /// systemd's journal, or standard error if that can't be reached (`systemd/journal`).
+    Journal,
     /// Thrown away (`/dev/null`).
     Nowhere,
 }
@@ -92,6 +99,8 @@ enum Sink {
     Stderr,
     Stdout,
     File(File),
+    Rotated(rotation::RotatingFile),
+    Journal,
 }
 
 struct Installed {
@@ -121,6 +130,12 @@ pub fn install(level: Level, outputs: &[Output]) -> io::Result<()> {
             Output::Stderr => opened.push(Sink::Stderr),
             Output::Stdout => opened.push(Sink::Stdout),
             Output::Nowhere => {}
+            Output::Journal => opened.push(Sink::Journal),
+            Output::Rotated(path, rotation) => {
+                opened.push(Sink::Rotated(rotation::RotatingFile::open(
+                    path, *rotation,
+                )?));
+            }
             Output::File(path) => {
                 let file = OpenOptions::new()
                     .create(true)
@@ -182,6 +197,9 @@ pub fn write(
                 let mut out = io::stdout().lock();
                 out.write_all(line.as_bytes()).and_then(|()| out.flush())
             }
+            Sink::Rotated(file) => file.write(line.as_bytes()),
+            Sink::Journal => journal::send(level, caller, &line)
+                .or_else(|_| io::stderr().write_all(line.as_bytes())),
             Sink::File(file) => file.write_all(line.as_bytes()),
         };
     }

@@ -97,6 +97,9 @@ struct Family {
     series: BTreeMap<String, Series>,
 }
 
+/// Some labels come from the network, so further series of a family aren't exported.
+const MAX_SERIES: usize = 2048;
+
 type Registry = Mutex<BTreeMap<&'static str, Family>>;
 
 fn registry() -> &'static Registry {
@@ -130,9 +133,13 @@ fn cell(
         kind,
         series: BTreeMap::new(),
     });
+    let labels = labels(pairs);
+    if family.series.len() >= MAX_SERIES && !family.series.contains_key(&labels) {
+        return Cell::default();
+    }
     match family
         .series
-        .entry(labels(pairs))
+        .entry(labels)
         .or_insert_with(|| Series::Cell(Cell::default()))
     {
         Series::Cell(cell) => cell.clone(),

@@ -24,7 +24,7 @@ use crate::flags::Invocation;
 
 pub use balancer::Balancer;
 pub use call::{CallOptions, Retry, both_streams, next, server_stream, unary};
-pub use discovery::find_endpoints;
+pub use discovery::{client_records, find_endpoints};
 pub use error::RpcError;
 use login::Login;
 use tls::Credentials;

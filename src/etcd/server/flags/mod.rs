@@ -2,6 +2,7 @@
 
 mod advertise;
 mod file;
+mod logging;
 mod options;
 mod parse;
 mod table;
@@ -11,7 +12,8 @@ pub mod url;
 mod tests;
 
 pub use file::parse as parse_file;
-pub use options::{Logging, Options, logging};
+pub use logging::{Logging, logging};
+pub use options::{Discovery, Options};
 pub use parse::{Asked, EnvNote, Trouble, Values, command_line, environment};
 
 /// What `etcd --help` prints on standard output (golden output of etcd 3.5.16).

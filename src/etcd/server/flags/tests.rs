@@ -297,7 +297,7 @@ fn the_references_sample_is_taken() {
         let mut warnings = options.warnings.iter();
         warnings.any(|(_, text)| text.starts_with(name))
     };
-    assert!(told("--enable-pprof=true ") && !told("--proxy"));
+    assert!(options.enable_pprof && !told("--proxy"));
     let (values, _) = parse_file("proxy: 'on'").expect("a good file");
     let refused = Options::from_values(&values).err().unwrap_or_default();
     assert!(refused.starts_with("--proxy=\"on\" is not supported"));

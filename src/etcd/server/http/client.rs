@@ -25,6 +25,8 @@ pub struct ClientHandler {
     pub gateway: Option<Gateway>,
     /// The v2 API; `None` without `--enable-v2`.
     pub v2: Option<V2Handler>,
+    /// `--enable-pprof`.
+    pub pprof: bool,
     /// `--cors`.
     pub cors: Vec<String>,
     /// `--host-whitelist`.
@@ -90,6 +92,9 @@ impl ClientHandler {
                 let query = request.uri().query().unwrap_or_default().to_owned();
                 drop(request);
                 health::health_of_v2(&self.server, &method, &query).await
+            }
+            path if self.pprof && path.starts_with(super::pprof::PATH) => {
+                super::pprof::handle(request.into_parts().0.uri).await
             }
             "/version" => version(&self.server, &method),
             _ => monitoring(&self.server, request).await,

@@ -126,6 +126,8 @@ pub struct TlsEndpoint {
     check: Arc<PeerCheck>,
     /// `client` or `peer`, for logging.
     what: &'static str,
+    /// Whether the port also serves clients without TLS.
+    pub optional: bool,
 }
 
 impl TlsEndpoint {
@@ -138,6 +140,7 @@ impl TlsEndpoint {
             config: info.server_config()?,
             check: Arc::new(info.peer_check(san)),
             what,
+            optional: false,
         })
     }
 }
@@ -194,7 +197,8 @@ impl From<Router> for Routes {
 impl Routes {
     fn handler(&self, remote: Remote) -> Handler {
         // One reference count per connection, instead of several that all threads share.
-        let (grpc, router) = (self.grpc.clone().map(Arc::new), self.router.clone());
+        let grpc = self.grpc.as_ref().map(rpc::Context::for_connection);
+        let (grpc, router) = (grpc.map(Arc::new), self.router.clone());
         Arc::new(move |request| {
             let mut request = request.map(axum::body::Body::new);
             if let Some(grpc) = grpc.clone()
@@ -241,14 +245,20 @@ pub async fn serve(
         stop: stop.clone(),
     });
     loop {
-        let accepted = tokio::select! {
-            () = stop.graceful.cancelled() => break,
-            accepted = accept(&listener) => accepted,
+        let next = async {
+            let permit = super::descriptors::acquire(unexpected_tls != UnexpectedTls::Close).await;
+            (permit, accept(&listener).await)
+        };
+        let Some((permit, accepted)) = stop.graceful.run_until_cancelled(next).await else {
+            break;
         };
         match accepted {
             Ok((stream, address)) => {
                 let server = Arc::clone(&server);
-                connections.spawn(async move { server.run(stream, address).await });
+                connections.spawn(async move {
+                    server.run(stream, address).await;
+                    drop(permit);
+                });
             }
             Err(error) => {
                 crate::warn!("embed/etcd.go:882", "failed to accept a connection", "error" => go::errno(&error));
@@ -263,7 +273,7 @@ pub async fn serve(
 }
 
 /// The next connection and the client's address, which a Unix socket does not have.
-async fn accept(listener: &Listener) -> io::Result<(Stream, Option<SocketAddr>)> {
+pub async fn accept(listener: &Listener) -> io::Result<(Stream, Option<SocketAddr>)> {
     match listener {
         Listener::Tcp(listener) => {
             let (stream, address) = listener.accept().await?;
@@ -285,14 +295,28 @@ struct Connections {
 
 impl Connections {
     async fn run(&self, mut stream: Stream, address: Option<SocketAddr>) {
+        let mut tls = self.tls.as_ref();
+        if tls.map_or(self.unexpected_tls == UnexpectedTls::Close, |tls| {
+            tls.optional
+        }) {
+            // The buffer holds a whole ClientHello: closing with unread data would send a reset.
+            let mut buffered = BufReader::with_capacity(4096, stream);
+            let start = self.stop.graceful.run_until_cancelled(buffered.fill_buf());
+            match start.await {
+                Some(Ok([first, ..])) if *first != TLS_HANDSHAKE => tls = None,
+                Some(Ok([_, ..])) if tls.is_some() => {}
+                _ => return,
+            }
+            stream = Box::new(buffered);
+        }
         let mut remote = Remote {
             address: address
                 .map(|address| address.to_string())
                 .unwrap_or_default(),
-            secure: self.tls.is_some(),
+            secure: tls.is_some(),
             common_name: None,
         };
-        if let Some(tls) = &self.tls {
+        if let Some(tls) = tls {
             let client = match net::tls::accept(tls.config.clone(), stream).await {
                 Ok(client) => client,
                 Err(error) => return tls.rejected(&remote.address, None, &error.to_string()),
@@ -304,18 +328,6 @@ impl Connections {
             }
             remote.common_name = common_name(&client.certificates);
             stream = client.stream;
-        } else if self.unexpected_tls == UnexpectedTls::Close {
-            // The buffer holds a whole ClientHello: closing with unread data would send a reset.
-            let mut buffered = BufReader::with_capacity(4096, stream);
-            let start = self
-                .stop
-                .graceful
-                .run_until_cancelled(buffered.fill_buf())
-                .await;
-            if !matches!(start, Some(Ok([first, ..])) if *first != TLS_HANDSHAKE) {
-                return;
-            }
-            stream = Box::new(buffered);
         }
         let handler = self.routes.handler(remote);
         // Polling a token locks it, so each connection has its own.

@@ -286,6 +286,11 @@ impl Driver {
         let Some(message) = convert::message_in(message) else {
             return;
         };
+        if !super::screen::admits(&self.node.raft, &message) {
+            crate::debug!("raft/node.go:356", "dropped an invalid raft message",
+                "from" => format!("{from:x}"));
+            return;
+        }
         if message.msg_type == lib::MessageType::MsgPropose && self.keeps_forwarded() {
             let entries = message.entries.into_iter();
             return self.propose(entries.map(|entry| (FORWARDED, entry)).collect());

@@ -119,6 +119,14 @@ fn malformed(error: prost::DecodeError) -> Status {
 pub(super) struct Chunk {
     data: Vec<u8>,
     messages: u64,
+    /// Its share of the connection's backlog, held until it is written.
+    pub(super) reservation: Option<tokio::sync::OwnedSemaphorePermit>,
+}
+
+impl AsRef<[u8]> for Chunk {
+    fn as_ref(&self) -> &[u8] {
+        &self.data
+    }
 }
 
 impl Chunk {
@@ -187,7 +195,11 @@ impl hyper::body::Body for ResponseBody {
         match next {
             Some(Ok(chunk)) => {
                 self.call.series.sent(chunk.messages, chunk.data.len());
-                return Poll::Ready(Some(Ok(Frame::data(chunk.data.into()))));
+                let data = match chunk.reservation {
+                    Some(_) => Bytes::from_owner(chunk),
+                    None => chunk.data.into(),
+                };
+                return Poll::Ready(Some(Ok(Frame::data(data))));
             }
             Some(Err(status)) => {
                 self.call.end(status.code());

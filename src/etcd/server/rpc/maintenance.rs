@@ -54,14 +54,14 @@ impl Maintenance for Context {
     ) -> Result<Response<DefragmentResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
         self.admit_admin(&request).await?;
-        crate::info!("v3rpc/maintenance.go:90", "starting defragment");
+        crate::info!("v3rpc/maintenance.go:92", "starting defragment");
         let stop = self.server.config().stop_grpc_service_on_defrag;
         let _defragmenting = self.serving.defragmenting(stop);
         if let Err(error) = self.server.defragment().await {
             crate::warn!("v3rpc/maintenance.go:95", "failed to defragment", "error" => error.to_string());
             return Err(status(&error));
         }
-        crate::info!("v3rpc/maintenance.go:98", "finished defragment");
+        crate::info!("v3rpc/maintenance.go:100", "finished defragment");
         Ok(Response::new(DefragmentResponse::default()))
     }
 
@@ -95,13 +95,21 @@ impl Maintenance for Context {
         // A learner has a whole database too.
         self.admit_stream(request.metadata(), true)?;
         self.admit_admin(&request).await?;
+        // Each stream blocks a thread of the pool that reads also use.
+        static STREAMS: tokio::sync::Semaphore = tokio::sync::Semaphore::const_new(32);
+        let permit = STREAMS
+            .try_acquire()
+            .map_err(|_| status(&EtcdError::TooManyRequests))?;
         let snapshot = self
             .server
             .snapshot()
             .await
             .map_err(|error| status(&error))?;
         let (pieces, stream) = mpsc::channel(BUFFER);
-        tokio::task::spawn_blocking(move || send_snapshot(&snapshot, pieces));
+        tokio::task::spawn_blocking(move || {
+            send_snapshot(&snapshot, pieces);
+            drop(permit);
+        });
         Ok(Response::new(ReceiverStream::new(stream)))
     }
 
@@ -154,7 +162,7 @@ impl Context {
 fn send_snapshot(snapshot: &bolt::ReadTx, pieces: Pieces) {
     let (total, started) = (snapshot.size_bytes(), Instant::now());
     crate::info!(
-        "v3rpc/maintenance.go:131", "sending database snapshot to client",
+        "v3rpc/maintenance.go:130", "sending database snapshot to client",
         "total-bytes" => total, "size" => go::humanize::bytes(total),
     );
     let mut out = PieceWriter {
@@ -174,7 +182,7 @@ fn send_snapshot(snapshot: &bolt::ReadTx, pieces: Pieces) {
     }
     let sum = Bytes::copy_from_slice(&out.hash.finalize());
     crate::info!(
-        "v3rpc/maintenance.go:174", "sending database sha256 checksum to client",
+        "v3rpc/maintenance.go:170", "sending database sha256 checksum to client",
         "total-bytes" => total, "checksum-size" => sum.len(),
     );
     let last = SnapshotResponse {
@@ -184,7 +192,7 @@ fn send_snapshot(snapshot: &bolt::ReadTx, pieces: Pieces) {
     if out.pieces.blocking_send(Ok(last)).is_ok() {
         measures().backend_snapshot.observe(started.elapsed());
         crate::info!(
-            "v3rpc/maintenance.go:183", "successfully sent database snapshot to client",
+            "v3rpc/maintenance.go:179", "successfully sent database snapshot to client",
             "total-bytes" => total, "size" => go::humanize::bytes(total),
             "took" => go::duration(started.elapsed()),
         );

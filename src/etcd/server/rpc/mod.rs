@@ -1,6 +1,7 @@
 //! etcd's v3 gRPC services on a [`Server`] (`server/etcdserver/api/v3rpc`).
 
 mod auth;
+mod backlog;
 mod cluster;
 mod concurrency;
 mod counts;
@@ -40,6 +41,7 @@ pub struct Context {
     request_limit: usize,
     requests: Arc<RequestCounts>,
     serving: health::Serving,
+    backlog: backlog::Backlog,
 }
 
 /// The counters of requests by kind and the version that the client names, looked
@@ -98,6 +100,15 @@ impl Context {
             request_limit,
             requests: Arc::default(),
             serving: health::Serving::new(),
+            backlog: backlog::Backlog::default(),
+        }
+    }
+
+    /// A clone with its own budget for unread responses.
+    pub(crate) fn for_connection(&self) -> Self {
+        Self {
+            backlog: backlog::Backlog::default(),
+            ..self.clone()
         }
     }
 

@@ -176,6 +176,12 @@ impl Context {
             }
             Handler::Bidi(handler) => handler(self, &request, requests),
         };
+        let reply = reply.and_then(|mut responses| {
+            if let Responses::One(Some(chunk)) = &mut responses {
+                chunk.reservation = self.backlog.reserve(chunk.size_bytes())?;
+            }
+            Ok(responses)
+        });
         match reply {
             Ok(responses) => {
                 let mut response = Response::new(Body::new(ResponseBody { responses, call }));

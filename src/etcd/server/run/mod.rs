@@ -2,6 +2,7 @@
 
 mod auto_tls;
 mod daemon;
+mod discovery;
 mod host;
 mod ports;
 mod say;
@@ -12,6 +13,12 @@ mod tests;
 use std::{collections::BTreeMap, ffi::OsString, fs, process::ExitCode};
 
 use serde_json::Value;
+use signal_hook::{
+    consts::{SIGINT, SIGTERM},
+    low_level::emulate_default_handler,
+};
+
+pub use daemon::notify_ready;
 
 use crate::{
     flags::{self, Asked, EnvNote, Options, Trouble, Values},
@@ -22,8 +29,8 @@ use crate::{
 /// Runs a member until it is told to stop. `args[0]` is the program's name.
 ///
 /// The exit status is etcd's: 0 after `--version`, `--help` or when the member was removed from its
-/// cluster, 2 for invalid flags, 1 for all other errors, 143 and 130 after SIGTERM and SIGINT (0 as
-/// PID 1).
+/// cluster, 2 for invalid flags, 1 for all other errors. After SIGTERM or SIGINT, the process shuts
+/// down and then dies of that signal (or exits with 0 as PID 1).
 #[must_use]
 pub fn run(args: Vec<OsString>) -> ExitCode {
     let args: Vec<String> = args
@@ -45,12 +52,7 @@ fn configure(args: &[String]) -> Configured {
     // Until the flags say otherwise, everything from info upward goes to standard error.
     let _ = log::install(Level::Info, &[log::Output::Stderr]);
     let words = args.get(1..).unwrap_or_default();
-    if let Some(command @ ("gateway" | "grpc-proxy")) = words.first().map(String::as_str) {
-        eprintln!(
-            "Error: the proxy \"etcd {command}\" is not supported by this server; connect clients directly to the members"
-        );
-        return Configured::Done(ExitCode::FAILURE);
-    }
+
     let values = match flags::command_line(words) {
         Ok(Asked::Run(values)) => Ok(values),
         Ok(Asked::Help) => {
@@ -221,6 +223,12 @@ fn start(options: &Options) -> ExitCode {
     let code = runtime.block_on(serving::serve(options, initialized));
     // A blocking read of a client's snapshot must not delay shutdown.
     runtime.shutdown_timeout(std::time::Duration::from_secs(1));
+    for signal in [SIGINT, SIGTERM] {
+        if code == ExitCode::from(128 + signal as u8) {
+            // Shells and systemd tell death by a signal from an exit status.
+            let _ = emulate_default_handler(signal);
+        }
+    }
     code
 }
 
@@ -262,7 +270,7 @@ fn inspect_data_dir(options: &Options) -> Result<bool, ExitCode> {
     }
     if member {
         crate::info!(
-            "etcdmain/etcd.go:120", "server has been already initialized",
+            "etcdmain/etcd.go:116", "server has been already initialized",
             "data-dir" => dir, "dir-type" => "member",
         );
     }

@@ -10,7 +10,7 @@ use tokio::{
 
 use super::{
     auto_tls::with_certificates,
-    daemon, fatal,
+    daemon, discovery, fatal,
     ports::{ClientPort, Ports, open},
     say::{log_close, log_start, log_urls},
 };
@@ -28,7 +28,6 @@ use crate::{
     },
     log, rpc,
     server::{EtcdError, Server, SystemClock},
-    tls::TlsError,
     transport::{PeerNetwork, Settings},
 };
 
@@ -54,7 +53,11 @@ impl Failure {
         }
     }
 
-    pub(super) fn fatal(caller: &'static str, message: &'static str, error: &TlsError) -> Self {
+    pub(super) fn fatal(
+        caller: &'static str,
+        message: &'static str,
+        error: &dyn std::fmt::Display,
+    ) -> Self {
         Self {
             caller,
             message,
@@ -100,13 +103,14 @@ pub(super) async fn serve(options: &Options, initialized: bool) -> ExitCode {
         Ok(options) => options,
         Err(failure) => return fail(options, initialized, &failure),
     };
-    let ports = match open(options).await {
-        Ok(ports) => ports,
-        Err(failure) => return fail(options, initialized, &failure),
+    let starting = async {
+        let ports = open(options).await?;
+        let discovered = Box::pin(discovery::resolve(options)).await?;
+        log_start(&discovered, initialized);
+        start(&discovered, ports).await
     };
-    log_start(options, initialized);
     let running = tokio::select! {
-        running = start(options, ports) => running,
+        running = starting => running,
         (name, code) = told(&mut terminate, &mut interrupt) => {
             crate::info!("osutil/interrupt_unix.go:64", "received signal; shutting down", "signal" => name);
             return ExitCode::from(code);
@@ -186,6 +190,11 @@ struct Running {
 }
 
 async fn start(options: &Options, ports: Ports) -> Result<Running, Failure> {
+    if let (true, Some(stage)) = (options.enable_v2, &options.server.v2_deprecation) {
+        return Err(Failure::start(format!(
+            "--enable-v2 and --v2-deprecation={stage} are mutually exclusive"
+        )));
+    }
     // Plain HTTP between peers needs neither certificate nor CA.
     let secure_peers = options
         .server
@@ -313,8 +322,11 @@ fn serve_clients(
         let handler = Arc::new(ClientHandler {
             server: server.clone(),
             http: port.http_only || !split,
-            gateway: options.grpc_gateway.then(|| Gateway { grpc: grpc.clone() }),
+            gateway: options
+                .grpc_gateway
+                .then(|| Gateway::new(grpc.clone(), options.max_concurrent_streams)),
             v2: options.enable_v2.then(|| V2Handler::new(server.clone())),
+            pprof: options.enable_pprof,
             cors: options.cors.clone(),
             host_whitelist: options.host_whitelist.clone(),
         });
@@ -326,7 +338,8 @@ fn serve_clients(
         let address = port.listener.address();
         if port.tls.is_some() {
             crate::info!("embed/serve.go:250", "serving client traffic securely", "traffic" => traffic, "address" => address);
-        } else {
+        }
+        if port.tls.as_ref().is_none_or(|tls| tls.optional) {
             crate::info!(
                 "embed/serve.go:188", "serving client traffic insecurely; this is strongly discouraged!",
                 "traffic" => traffic, "address" => address,

@@ -300,11 +300,8 @@ impl Applier {
             return Ok(());
         }
         let _in_progress = While::new(&measures().snapshot_in_progress);
-        crate::info!("etcdserver/server.go:1305", "applying snapshot",
-            "current-snapshot-index" => self.applied.snapshot,
-            "current-applied-index" => self.applied.index,
-            "incoming-leader-snapshot-index" => metadata.index,
-            "incoming-leader-snapshot-term" => metadata.term);
+        crate::info!("etcdserver/raft.go:287", "applied incoming Raft snapshot", "snapshot-index" => metadata.index);
+        self.log_install("etcdserver/server.go:1304", "applying snapshot", &metadata);
         let trouble = |what: &str, error: &dyn std::fmt::Display| {
             EtcdError::Storage(format!(
                 "cannot apply the leader's snapshot: {what}: {error}"
@@ -321,7 +318,11 @@ impl Applier {
             .map_err(|error| trouble("failed to rename database snapshot file", &error))?;
         let db = bolt::Db::open(&self.db_path, self.server.0.bolt_options.clone())
             .map_err(|error| trouble("database file", &error))?;
+        crate::info!("etcdserver/server.go:1357", "restoring mvcc store");
         self.store().restore_from(db.clone())?;
+        super::bootstrap::log_restored(self.store());
+        crate::info!("etcdserver/server.go:1364", "restored mvcc store",
+            "consistent-index" => self.store().consistent_index());
         // The leader may have been in the middle of a compaction.
         if self.store().compaction_pending().is_some() {
             self.server.0.compaction.notify_one();
@@ -331,18 +332,12 @@ impl Applier {
             snapshots::membership(&snapshot).map_err(|error| trouble("its members", &error))?;
         membership.downgrade = self.store().membership().downgrade.clone();
         self.store().set_membership(membership);
-        crate::info!("etcdserver/server.go:1399", "restoring v2 store");
-        snapshots::recover_v2(self.store(), &snapshot)
+        crate::info!("etcdserver/server.go:1400", "restoring v2 store");
+        snapshots::recover_v2(self.server.config(), self.store(), &snapshot)
             .map_err(|error| trouble("v2 store", &error))?;
         crate::info!("etcdserver/server.go:1409", "restored v2 store");
 
-        let transport = self.server.transport();
-        transport.remove_all_peers();
-        for member in self.store().membership().members.values() {
-            if member.id != self.server.id() {
-                transport.add_peer(member.id, member.peer_urls.clone());
-            }
-        }
+        self.reconnect();
         self.applied = Applied {
             index: metadata.index,
             term: metadata.term,
@@ -351,7 +346,56 @@ impl Applier {
         };
         self.publish();
         let _ = self.done.send(Done::Applied(metadata.index));
+        self.log_install(
+            "etcdserver/server.go:1312",
+            "applied snapshot",
+            &snapshot.metadata,
+        );
         Ok(())
+    }
+
+    fn log_install(&self, caller: &str, message: &str, incoming: &pb::SnapshotMetadata) {
+        crate::info!(caller, message,
+            "current-snapshot-index" => self.applied.snapshot,
+            "current-applied-index" => self.applied.index,
+            "incoming-leader-snapshot-index" => incoming.index,
+            "incoming-leader-snapshot-term" => incoming.term);
+    }
+
+    /// Replaces the peers by the members of a snapshot that was just installed.
+    fn reconnect(&self) {
+        crate::info!(
+            "etcdserver/server.go:1413",
+            "restoring cluster configuration"
+        );
+        cluster_log::recovered(self.server.0.identity, &self.store().membership());
+        crate::info!(
+            "etcdserver/server.go:1417",
+            "restored cluster configuration"
+        );
+        crate::info!(
+            "etcdserver/server.go:1418",
+            "removing old peers from network"
+        );
+        let transport = self.server.transport();
+        transport.remove_all_peers();
+        crate::info!(
+            "etcdserver/server.go:1423",
+            "removed old peers from network"
+        );
+        crate::info!(
+            "etcdserver/server.go:1424",
+            "adding peers from new cluster configuration"
+        );
+        for member in self.store().membership().members.values() {
+            if member.id != self.server.id() {
+                transport.add_peer(member.id, member.peer_urls.clone());
+            }
+        }
+        crate::info!(
+            "etcdserver/server.go:1433",
+            "added peers from new cluster configuration"
+        );
     }
 
     fn maybe_snapshot(&mut self) -> Result<(), EtcdError> {
@@ -390,10 +434,10 @@ impl Applier {
         let db = self.store().snapshot()?;
         let in_flight = &self.server.0.progress.snapshots_in_flight;
         in_flight.fetch_add(1, Ordering::Relaxed);
-        crate::info!("etcdserver/server.go:2187", "sending merged snapshot",
+        crate::info!("etcdserver/server.go:2186", "sending merged snapshot",
             "from" => format!("{:x}", self.server.id()),
             "to" => format!("{:x}", message.to),
-            "bytes" => db.size_bytes());
+            "bytes" => db.size_bytes(), "size" => go::humanize::bytes(db.size_bytes()));
         self.server
             .transport()
             .send_snapshot(message, Box::new(DbSource(db)));

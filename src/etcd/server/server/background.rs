@@ -6,6 +6,7 @@ use std::time::Duration;
 use wire::etcdserverpb::{self as pb, Request};
 
 use super::{AutoCompaction, Caller, EtcdError, Server, VERSION};
+use crate::log::{self, Level};
 use crate::measures::measures;
 use crate::rt;
 
@@ -47,9 +48,13 @@ impl Server {
             given => given,
         };
         loop {
+            let Some(revision) = self.0.store.compaction_pending() else {
+                self.0.compaction.notified().await;
+                continue;
+            };
+            crate::info!("mvcc/index.go:214", "compact tree index", "revision" => revision);
             let begun = std::time::Instant::now();
-            let mut steps = 0;
-            while self.0.store.compaction_pending().is_some() {
+            while self.0.store.compaction_pending() == Some(revision) {
                 let step = std::time::Instant::now();
                 match self.blocking(|store| store.compact_step()).await {
                     Ok(_) => {
@@ -59,13 +64,30 @@ impl Server {
                     }
                     Err(error) => return self.fail(error),
                 }
-                steps += 1;
             }
-            if steps > 0 {
-                measures().compaction_total.observe(begun.elapsed() * 1000);
-                measures().compaction_last.set(self.0.clock.wall() / 1000);
-            }
-            self.0.compaction.notified().await;
+            measures().compaction_total.observe(begun.elapsed() * 1000);
+            measures().compaction_last.set(self.0.clock.wall() / 1000);
+            self.log_compaction(revision, begun.elapsed());
+        }
+    }
+
+    fn log_compaction(&self, revision: i64, took: Duration) {
+        let store = &self.0.store;
+        let (size, in_use) = (store.size_bytes(), store.in_use_bytes());
+        crate::info!("mvcc/kvstore_compaction.go:72", "finished scheduled compaction",
+            "compact-revision" => revision,
+            "took" => go::duration(took),
+            "hash" => store.last_compaction_hash(),
+            "current-db-size-bytes" => size,
+            "current-db-size" => go::humanize::bytes(size),
+            "current-db-size-in-use-bytes" => in_use,
+            "current-db-size-in-use" => go::humanize::bytes(in_use));
+        if let Some(stored) = store.compaction_hashes().pop()
+            && stored.revision == revision
+        {
+            crate::info!("mvcc/hash.go:151", "storing new hash",
+                "hash" => stored.hash, "revision" => revision,
+                "compact-revision" => stored.compact_revision);
         }
     }
 
@@ -140,7 +162,7 @@ impl Server {
             };
             match self.propose_v2(request).await {
                 Ok(()) => {
-                    crate::info!("etcdserver/server.go:2144",
+                    crate::info!("etcdserver/server.go:2140",
                         "published local member to cluster through raft",
                         "local-member-id" => format!("{:x}", self.id()),
                         "local-member-attributes" => shown,
@@ -278,12 +300,33 @@ impl Server {
             revision,
             physical: false,
         };
-        match self.compact(&Caller::nobody(), request).await {
-            Ok(_) => {
-                crate::info!("v3compactor/periodic.go:152", "completed auto compaction", "revision" => revision)
-            }
-            Err(error) => crate::warn!("v3compactor/periodic.go:161", "failed auto compaction",
-                "revision" => revision, "error" => error.to_string()),
+        let (mode, lines, retention) = match self.0.config.auto_compaction {
+            AutoCompaction::Off => return,
+            AutoCompaction::Periodic(period) => (
+                "periodic",
+                [134, 142, 150],
+                ("compact-period", go::duration(period).into()),
+            ),
+            AutoCompaction::Revision(keep) => (
+                "revision",
+                [86, 94, 101],
+                ("revision-compaction-retention", keep.into()),
+            ),
+        };
+        let report = |level, line: u32, step: &str, extra: Option<(&str, String)>| {
+            let mut fields = vec![("revision", log::field(revision)), retention.clone()];
+            fields.extend(extra.map(|(name, value)| (name, value.into())));
+            let caller = format!("v3compactor/{mode}.go:{line}");
+            let message = format!("{step} auto {mode} compaction");
+            log::write(level, None, &caller, &message, &fields);
+        };
+        report(Level::Info, lines[0], "starting", None);
+        let begun = std::time::Instant::now();
+        let outcome = self.compact(&Caller::nobody(), request).await;
+        let took = go::duration(begun.elapsed());
+        match outcome.map_err(|error| error.to_string()) {
+            Ok(_) => report(Level::Info, lines[1], "completed", Some(("took", took))),
+            Err(error) => report(Level::Warn, lines[2], "failed", Some(("error", error))),
         }
     }
 }

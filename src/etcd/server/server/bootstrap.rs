@@ -24,7 +24,7 @@ use super::{ClusterState, Config, EtcdError, Identity, PeerClient, apply::Applie
 use crate::raft::{convert, memory::MemoryLog};
 use crate::rt;
 
-pub(crate) use backend::Backend;
+pub(crate) use backend::{Backend, log_restored};
 use initial::{Initial, cluster_id};
 pub(crate) use initial::{attributes_json, parse_members};
 use restart::restart;
@@ -209,7 +209,7 @@ fn fresh(
     let options = wal_options(config);
     let mut wal =
         Wal::create_with(&paths.wal, metadata.encode_to_vec().into(), options).map_err(storage)?;
-    crate::info!("etcdserver/raft.go:497", "starting local member",
+    crate::info!("etcdserver/raft.go:505", "starting local member",
         "local-member-id" => format!("{:x}", identity.member_id),
         "cluster-id" => format!("{:x}", identity.cluster_id));
     let mut members: Vec<_> = if remotes.is_empty() {

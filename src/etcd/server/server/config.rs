@@ -87,6 +87,12 @@ pub struct Config {
     pub initial_corrupt_check: bool,
     /// `--experimental-corrupt-check-time`; zero switches it off.
     pub corrupt_check_time: Duration,
+    /// `--experimental-compact-hash-check-enabled`.
+    pub compact_hash_check: bool,
+    /// `--experimental-compact-hash-check-time`.
+    pub compact_hash_check_time: Duration,
+    /// `--v2-deprecation`; `None` for `not-yet`. All later stages forbid user data in the v2 store.
+    pub v2_deprecation: Option<String>,
     /// `--experimental-stop-grpc-service-on-defrag`: gRPC's health service reports `NOT_SERVING`
     /// during defragmentation.
     pub stop_grpc_service_on_defrag: bool,
@@ -148,6 +154,9 @@ impl Default for Config {
             unsafe_no_fsync: false,
             initial_corrupt_check: false,
             corrupt_check_time: Duration::ZERO,
+            compact_hash_check: false,
+            compact_hash_check_time: Duration::from_secs(60),
+            v2_deprecation: None,
             stop_grpc_service_on_defrag: false,
             bootstrap_defrag_threshold_bytes: 0,
             downgrade_check_time: Duration::from_secs(5),

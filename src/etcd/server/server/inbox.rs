@@ -52,6 +52,12 @@ impl RaftInbox for Inbox {
                     "cannot process message to mismatch member".into(),
                 ));
             }
+            // Once in the log, a snapshot that can't be installed would prevent every start.
+            if message.r#type() == MessageType::MsgSnap {
+                super::snapshots::membership(&message.snapshot)
+                    .and_then(|_| inner.snapshotter.db_path(message.snapshot.metadata.index))
+                    .map_err(|error| EtcdError::Peer(error.to_string()))?;
+            }
             if message.r#type() == MessageType::MsgApp {
                 inner
                     .v2_stats
@@ -94,18 +100,24 @@ impl RaftInbox for Inbox {
             .0
             .upgrade()
             .ok_or_else(|| io::Error::other("the member has stopped"))?;
-        Ok(Box::new(Incoming(inner.snapshotter.receive_db(index)?)))
+        Ok(Box::new(Incoming(inner.snapshotter.receive_db(index)?, 0)))
     }
 }
 
-struct Incoming(wal::IncomingDb);
+/// The file, and its size so far in bytes.
+struct Incoming(wal::IncomingDb, u64);
 
 impl IncomingSnapshot for Incoming {
     fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
+        self.1 += bytes.len() as u64;
         self.0.write(bytes)
     }
 
     fn finish(self: Box<Self>) -> io::Result<PathBuf> {
-        self.0.finish()
+        let path = self.0.finish()?;
+        crate::info!("snap/db.go:66", "saved database snapshot to disk",
+            "path" => path.display().to_string(),
+            "bytes" => self.1, "size" => go::humanize::bytes(self.1));
+        Ok(path)
     }
 }

@@ -90,10 +90,13 @@ impl Reads {
                     _ = first_commits.changed() => break,
                     () = rt::sleep_until(deadline) => {
                         measures().slow_reads.inc();
+                        crate::warn!("etcdserver/v3_server.go:932",
+                            "timed out waiting for read index response (local node might have slow network)",
+                            "timeout" => go::duration(self.timeout));
                         return Err(EtcdError::Timeout);
                     }
                     () = rt::sleep_until(retry) => {
-                        crate::warn!("etcdserver/v3_server.go:892",
+                        crate::warn!("etcdserver/v3_server.go:920",
                             "waiting for ReadIndex response took too long, retrying",
                             "sent-request-id" => id, "retry-timeout" => "500ms");
                         break;

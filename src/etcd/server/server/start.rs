@@ -102,6 +102,7 @@ impl Server {
                 .inspect_err(|_| server.transport().stop())?;
         }
         server.log_start();
+        server.log_purging();
         server.clone().run(boot, events, waiting_reads)?;
         Ok(server)
     }
@@ -132,6 +133,25 @@ impl Server {
             "local-server-version" => VERSION,
             "cluster-id" => format!("{:x}", self.cluster_id()),
             "cluster-version" => version);
+    }
+
+    fn log_purging(&self) {
+        let config = &self.0.config;
+        let snap = config.data_dir.join("member/snap");
+        let wal = config
+            .wal_dir
+            .clone()
+            .unwrap_or_else(|| snap.with_file_name("wal"));
+        for (dir, suffix, max) in [
+            (&snap, "snap.db", config.max_snapshots),
+            (&snap, "snap", config.max_snapshots),
+            (&wal, "wal", config.max_wals),
+        ] {
+            if max > 0 {
+                crate::info!("fileutil/purge.go:50", "started to purge file",
+                    "dir" => dir.display().to_string(), "suffix" => suffix, "max" => max, "interval" => "30s");
+            }
+        }
     }
 
     fn log_quota(&self) {
@@ -262,6 +282,7 @@ impl Server {
         tasks.spawn(self.clone().monitor_downgrade());
         tasks.spawn(self.clone().auto_compact());
         tasks.spawn(self.clone().check_regularly());
+        tasks.spawn(self.clone().check_compactions());
         tasks.spawn(self.clone().hasten_election());
     }
 
@@ -271,8 +292,10 @@ impl Server {
         let config = &self.0.config;
         let ticks = config.election_ms / config.heartbeat_ms.max(1);
         if !config.initial_election_tick_advance {
+            crate::info!("etcdserver/server.go:770", "skipping initial election tick advance", "election-ticks" => ticks);
             return;
         }
+        crate::info!("etcdserver/server.go:773", "starting initial election tick advance", "election-ticks" => ticks);
         for _ in 0..100 {
             rt::sleep(Duration::from_millis(50)).await;
             let others: Vec<_> = self

@@ -10,7 +10,7 @@ use http_body_util::{BodyExt, Limited};
 use prost::Message as _;
 use tokio::{io::AsyncReadExt, sync::mpsc, time};
 use tokio_util::io::StreamReader;
-use wire::raftpb::{Message, MessageType};
+use wire::raftpb::MessageType;
 
 use super::{
     RaftTransport,
@@ -75,7 +75,7 @@ impl RaftTransport {
             }
         };
         let length = bytes.len() as u64;
-        let message = match Message::decode(bytes) {
+        let message = match codec::decode_message(bytes) {
             Ok(message) => message,
             Err(error) => {
                 crate::warn!(
@@ -220,7 +220,7 @@ impl RaftTransport {
             .into_data_stream()
             .map(|chunk| chunk.map_err(io::Error::other));
         let mut reader = StreamReader::new(chunks);
-        let message = codec::read_message(&mut reader, codec::SNAPSHOT_MESSAGE_LIMIT)
+        let message = codec::read_message(&mut reader, codec::MESSAGE_LIMIT)
             .await
             .map_err(|error| {
                 answer::error(
@@ -239,7 +239,7 @@ impl RaftTransport {
         let index = message.snapshot.metadata.index;
         let size = message.encoded_len() as u64;
         crate::info!(
-            "rafthttp/http.go:266", "receiving database snapshot",
+            "rafthttp/http.go:257", "receiving database snapshot",
             "local-member-id" => format!("{:x}", self.shared.identity.member_id),
             "remote-snapshot-sender-id" => from, "incoming-snapshot-index" => index,
             "incoming-snapshot-message-size-bytes" => size, "incoming-snapshot-message-size" => go::humanize::bytes(size),
@@ -275,7 +275,7 @@ impl RaftTransport {
             .observe(begun.elapsed());
         super::received_bytes(message.from).add(size + bytes);
         crate::info!(
-            "rafthttp/http.go:303", "received and saved database snapshot",
+            "rafthttp/http.go:286", "received and saved database snapshot",
             "local-member-id" => format!("{:x}", self.shared.identity.member_id),
             "remote-snapshot-sender-id" => from, "incoming-snapshot-index" => index,
             "incoming-snapshot-size-bytes" => bytes, "incoming-snapshot-size" => go::humanize::bytes(bytes),

@@ -2,7 +2,7 @@
 //! may mix our members with Google's.
 
 mod client;
-mod codec;
+pub(crate) mod codec;
 mod connect;
 mod handler;
 mod peer;
@@ -72,6 +72,7 @@ pub struct PeerNetwork {
     settings: Settings,
     client: HttpClient,
     runtime: Handle,
+    cluster_id: Arc<OnceLock<u64>>,
     started: Arc<OnceLock<Arc<RaftTransport>>>,
     removed: Arc<watch::Sender<bool>>,
 }
@@ -83,6 +84,7 @@ impl PeerNetwork {
         Self {
             client: HttpClient::new(settings.tls.clone(), settings.dial_timeout),
             runtime: Handle::current(),
+            cluster_id: Arc::default(),
             started: Arc::default(),
             removed: Arc::new(watch::Sender::new(false)),
             settings,
@@ -105,6 +107,7 @@ impl PeerNetwork {
 impl Network for PeerNetwork {
     fn peer_client(&self) -> Arc<dyn PeerClient> {
         Arc::new(client::Requests {
+            cluster_id: Arc::clone(&self.cluster_id),
             client: self.client.clone(),
         })
     }
@@ -114,6 +117,7 @@ impl Network for PeerNetwork {
         identity: Identity,
         inbox: Arc<dyn RaftInbox>,
     ) -> Result<Arc<dyn Transport>, EtcdError> {
+        self.cluster_id.get_or_init(|| identity.cluster_id);
         let shared = Shared {
             identity,
             peer_urls: self.settings.peer_urls.join(","),
@@ -223,6 +227,8 @@ fn received_failures(from: &str) -> Cell {
     )
 }
 
+const MAX_REMOTES: usize = 64;
+
 /// Peers and remotes by ID.
 #[derive(Default)]
 struct Peers {
@@ -300,12 +306,16 @@ impl Transport for RaftTransport {
         if peers.stopped || peers.members.contains_key(&id) || peers.remotes.contains_key(&id) {
             return;
         }
+        // Any request can name a new sender. A real one is added again by its next request.
+        if peers.remotes.len() >= MAX_REMOTES {
+            peers.remotes.clear();
+        }
         peers
             .remotes
             .insert(id, Arc::new(Peer::remote(&self.shared, id, urls.clone())));
         drop(peers);
         crate::info!(
-            "rafthttp/transport.go:287", "added new remote peer",
+            "rafthttp/transport.go:286", "added new remote peer",
             "local-member-id" => self.local(), "remote-peer-id" => format!("{id:x}"), "remote-peer-urls" => urls,
         );
     }

@@ -3,7 +3,7 @@
 mod json;
 mod text;
 
-use std::io;
+use std::{io, sync::Arc};
 
 use axum::{body::Body, extract::Request, response::Response};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
@@ -11,6 +11,7 @@ use futures_util::stream;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use http_body_util::{BodyExt, Limited};
 use serde_json::Value;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tonic::Code;
 
 use super::serve::Remote;
@@ -92,7 +93,9 @@ fn grpc_path(name: &str) -> String {
 #[derive(Clone)]
 pub struct Gateway {
     /// The services.
-    pub grpc: crate::rpc::Context,
+    grpc: crate::rpc::Context,
+    /// etcd's gateway is a gRPC client with one connection, so its calls share one stream limit.
+    streams: Arc<Semaphore>,
 }
 
 /// A gRPC status that is not OK.
@@ -164,6 +167,16 @@ fn http_status(code: Code) -> StatusCode {
 }
 
 impl Gateway {
+    /// Calls beyond `max_streams` wait for others to end; 0 means no limit.
+    pub fn new(grpc: crate::rpc::Context, max_streams: u32) -> Self {
+        let permits = match max_streams {
+            0 => usize::MAX,
+            limit => limit as usize,
+        };
+        let streams = Arc::new(Semaphore::new(permits.min(Semaphore::MAX_PERMITS)));
+        Self { grpc, streams }
+    }
+
     /// Handles a request under `/v3/` or the legacy `/v3beta/`.
     pub async fn handle(&self, request: Request) -> Response {
         let path = request.uri().path().replacen("/v3beta/", "/v3/", 1);
@@ -242,6 +255,7 @@ impl Gateway {
             .body(Body::from(framed.freeze()))
             .map_err(|error| Failed::invalid(error.to_string()))?;
         call_request.headers_mut().extend(metadata);
+        let permit = Arc::clone(&self.streams).acquire_owned().await.ok();
         let (parts, body) = self.grpc.call(call_request).await.into_parts();
         if let Some(failed) = Failed::of(&parts.headers) {
             if method.streams_out {
@@ -257,6 +271,7 @@ impl Gateway {
             body,
             buffer: BytesMut::new(),
             output: &method.output,
+            _permit: permit,
         };
         let mut response = if method.streams_out {
             answer::ok("application/json", Body::from_stream(answers.lines()))
@@ -330,6 +345,9 @@ fn messages(body: &str, many: bool) -> Result<Vec<&str>, String> {
     let mut found = Vec::new();
     let mut rest = body;
     while let Some((start, end)) = text::first_value(rest)? {
+        if found.len() == text::MAX_VALUES {
+            return Err(text::TOO_MANY_VALUES.into());
+        }
         found.push(&rest[start..end]);
         rest = &rest[end..];
         if !many {
@@ -343,11 +361,30 @@ fn messages(body: &str, many: bool) -> Result<Vec<&str>, String> {
     Ok(found)
 }
 
+/// Parses a body as for every route, and prints each request that results.
+#[cfg(any(test, feature = "fuzz"))]
+pub(crate) fn parse_for_all_routes(body: &str) -> Vec<String> {
+    let (schema, mut printed) = (Schema::get(), Vec::new());
+    for message in messages(body, true).unwrap_or_default() {
+        for method in ROUTES
+            .iter()
+            .filter_map(|(_, name)| schema.method(&grpc_path(name)))
+        {
+            if let Ok(bytes) = json::to_bytes(schema, &method.input, message) {
+                let request = json::from_bytes(schema, &method.input, bytes.into());
+                printed.push(request.expect("our own encoding").text(","));
+            }
+        }
+    }
+    printed
+}
+
 /// The messages of a gRPC response.
 struct Answers {
     body: Body,
     buffer: BytesMut,
     output: &'static str,
+    _permit: Option<OwnedSemaphorePermit>,
 }
 
 impl Answers {

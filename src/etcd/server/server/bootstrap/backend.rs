@@ -79,7 +79,7 @@ impl Backend {
                 lease_checkpoint_persist: config.lease_checkpoint_persist,
             },
         )?;
-        crate::info!("mvcc/kvstore.go:423", "kvstore restored", "current-rev" => store.revision());
+        log_restored(&store);
         Ok(Self {
             store: Arc::new(store),
             db,
@@ -111,6 +111,15 @@ impl Backend {
             "backend-size-in-use" => go::humanize::bytes(in_use));
         Ok(opened)
     }
+}
+
+pub(crate) fn log_restored(store: &Store) {
+    if store.compact_revision() > 0 {
+        crate::info!("mvcc/kvstore.go:346", "restored last compact revision",
+            "meta-bucket-name" => "meta", "meta-bucket-name-key" => "finishedCompactRev",
+            "restored-compact-revision" => store.compact_revision());
+    }
+    crate::info!("mvcc/kvstore.go:423", "kvstore restored", "current-rev" => store.revision());
 }
 
 /// Replaces the member's database with the one received with a raft snapshot.

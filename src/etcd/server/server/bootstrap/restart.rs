@@ -66,7 +66,7 @@ pub(super) fn restart(
             &mut entries,
         )?;
     } else {
-        crate::info!("etcdserver/raft.go:541", "restarting local member",
+        crate::info!("etcdserver/raft.go:540", "restarting local member",
             "cluster-id" => format!("{:x}", identity.cluster_id),
             "local-member-id" => format!("{:x}", identity.member_id),
             "commit-index" => hard_state.commit);
@@ -77,7 +77,7 @@ pub(super) fn restart(
         return Err(EtcdError::log_lost(hard_state.commit, last));
     }
     if let Some(snapshot) = &snapshot {
-        snapshots::recover_v2(&backend.store, snapshot).map_err(EtcdError::Storage)?;
+        snapshots::recover_v2(config, &backend.store, snapshot).map_err(EtcdError::Start)?;
         crate::info!("etcdserver/server.go:511", "recovered v2 store from snapshot",
             "snapshot-index" => snapshot.metadata.index,
             "snapshot-size" => go::humanize::bytes(snapshot.encoded_len() as u64));
