@@ -61,10 +61,7 @@ fn json_cases() -> Vec<Case> {
         ),
         (labels(1_000_000, r#""k#":"""#), "limit is 3145728"),
         (labels(200_000, r#""k#":"""#), "too many values"),
-        (
-            labels(90_000, r#""a-valid-label-#":"""#),
-            "request is too large",
-        ),
+        (labels(90_000, r#""a-valid-label-#":"""#), "larger than max"),
         (
             labels(90_000, r#""-#":"-""#),
             "metadata.labels: Invalid value",

@@ -349,6 +349,8 @@ kinds! {
             string("TokenRequests"), boolean("RequiresRepublish"), string("Modes"), AGE,
         ]);
     CSI_NODES = of::<api::storage::v1::CSINode>()
+        .subresources(&[STATUS])
+        .strategy(strategy::status_only)
         .rules(validate::storage::node)
         .conditional_updates()
         .table(table::storage::node, &[integer("Drivers"), AGE]);
