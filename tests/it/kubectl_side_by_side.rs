@@ -245,7 +245,7 @@ impl Server {
 fn kubectl(side: Side) -> Command {
     match side {
         Side::Theirs => Command::new(reference("k1.37/kubectl")),
-        Side::Ours => {
+        _ => {
             let mut command = Command::new(env!("CARGO_BIN_EXE_kubedrill"));
             command.arg("kubectl");
             command

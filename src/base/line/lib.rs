@@ -10,7 +10,7 @@ use std::sync::OnceLock;
 pub const VARIABLE: &str = "KUBEDRILL_ETCD_VERSION";
 
 /// The file that names the line of a node's preinstalled programs.
-pub const NODE_FILE: &str = "/usr/local/lib/kubedrill/etcd-version";
+pub const NODE_FILE: &str = "/var/lib/kubedrill/etcd-version";
 
 /// A minor release of etcd.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

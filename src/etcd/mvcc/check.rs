@@ -8,9 +8,14 @@ use wire::etcdserverpb as pb;
 use crate::index::{End, Span};
 use crate::{Error, Result};
 
-/// A range needs a key.
+/// A range needs a key and, since 3.6, a known sort order and target.
 pub fn check_range_request(request: &pb::RangeRequest) -> Result<()> {
-    need_key(&request.key)
+    need_key(&request.key)?;
+    let known = (request.sort_order().into(), request.sort_target().into());
+    if (request.sort_order, request.sort_target) != known && etcd_line::since_3_6() {
+        return Err(Error::InvalidSortOption);
+    }
+    Ok(())
 }
 
 /// A put requires a key, and can't combine a value with `ignore_value` or a lease with

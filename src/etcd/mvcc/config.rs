@@ -28,6 +28,8 @@ pub struct Config {
     pub lease_checkpoint_interval: Option<Millis>,
     /// Write the checkpoints to the database too.
     pub lease_checkpoint_persist: bool,
+    /// How many learners the cluster may have.
+    pub max_learners: usize,
 }
 
 impl Default for Config {
@@ -39,6 +41,7 @@ impl Default for Config {
             compaction_batch: 0,
             lease_checkpoint_interval: None,
             lease_checkpoint_persist: false,
+            max_learners: 1,
         }
     }
 }

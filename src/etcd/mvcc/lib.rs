@@ -33,6 +33,7 @@ mod membership;
 mod open;
 mod quota;
 mod revision;
+mod schema;
 mod state;
 mod store;
 mod tally;
@@ -60,6 +61,7 @@ pub use membership::{
 };
 pub use open::consistent_index;
 pub use quota::{DEFAULT_QUOTA, is_read_only, is_serializable, request_cost};
+pub use schema::storage_version;
 pub use store::Store;
 pub use tally::Operations;
 pub use watch::{SharedEvents, Wake, WatchEvents, WatchStream};

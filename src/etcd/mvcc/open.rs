@@ -198,7 +198,7 @@ fn damaged(bucket: &str, expected: &str, found: &str) -> Error {
     ))
 }
 
-fn get(tx: &bolt::ReadTx, bucket: &[u8], key: &[u8]) -> Result<Option<Bytes>> {
+pub(crate) fn get(tx: &bolt::ReadTx, bucket: &[u8], key: &[u8]) -> Result<Option<Bytes>> {
     match tx.bucket(bucket)? {
         None => Ok(None),
         Some(bucket) => Ok(bucket.get(key)?),

@@ -24,6 +24,5 @@ pub mod tls;
 mod token;
 pub mod transport;
 mod v2_stats;
-pub mod version;
 
 pub use run::{notify_ready, run};

@@ -7,6 +7,7 @@
 //! The sink is global, since a process runs one member and every task needs to log. Until
 //! [`install`] is called, `warn` and above go to standard error.
 
+mod console;
 mod journal;
 mod raft;
 mod request;
@@ -27,6 +28,7 @@ use parking_lot::Mutex;
 use serde::Serialize;
 use serde_json::Value;
 
+pub use console::use_console_format;
 pub use raft::{leader_changed, raft_logger};
 pub(crate) use request::{applied, read_range, read_txn};
 pub use rotation::Rotation;
@@ -188,6 +190,11 @@ pub fn write(
     if !enabled(level) {
         return;
     }
+    let render = if console::is_enabled() {
+        console::render
+    } else {
+        render
+    };
     let line = render(&now(), level, logger, caller, message, fields);
     let mut installed = sinks().lock();
     for sink in &mut installed.sinks {

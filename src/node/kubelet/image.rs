@@ -39,6 +39,11 @@ pub fn kubernetes_version(image: &str) -> Option<Version> {
     Version::from_tag(tag(image))
 }
 
+/// The release line of an etcd image; `None` for other images, and for tags before 3.5.
+pub fn etcd_line(image: &str) -> Option<etcd_line::Line> {
+    etcd_line::Line::of(tag(image)).filter(|_| repository(image) == "etcd")
+}
+
 /// The words that tags consist of, each with or without a version after it.
 const VARIANTS: &str = "v alpha alpine amd apache arm beta bionic bookworm bullseye buster centos cli \
     community current debian debug dind edge eol focal fpm glibc jammy jdk jessie jre latest linux lts \

@@ -193,7 +193,11 @@ fn both_restore_what_both_run_on() {
     let mut seen = Vec::new();
     for restorer in Side::available() {
         for server in Side::available() {
-            let name = format!("by{}for{}", restorer as u8, server as u8);
+            let name = format!(
+                "by{}for{}",
+                u8::from(restorer == Side::Ours),
+                u8::from(server == Side::Ours)
+            );
             let data = dir.path().join(name);
             let restored = run(
                 restorer,
@@ -289,7 +293,9 @@ fn a_database_without_members_can_be_restored() {
     tx.commit().expect("written");
     db.close().expect("closed");
     let seen = testkit::compare("etcdutl/no-members", SIDES, |side| {
-        let data = dir.path().join(format!("by{}", side as u8));
+        let data = dir
+            .path()
+            .join(format!("by{}", u8::from(side == Side::Ours)));
         let (file, data) = (file.display().to_string(), data.display().to_string());
         let words = [
             "snapshot",
@@ -316,7 +322,9 @@ fn backups_run_with_force_new_cluster() {
     let dir = tempfile::tempdir().expect("a directory");
     for (with_v3, expected) in [("true", source.keys.as_str()), ("false", "")] {
         for side in Side::available() {
-            let data = dir.path().join(format!("v3{with_v3}by{}", side as u8));
+            let data = dir
+                .path()
+                .join(format!("v3{with_v3}by{}", u8::from(side == Side::Ours)));
             let made = run(
                 side,
                 "etcdutl",

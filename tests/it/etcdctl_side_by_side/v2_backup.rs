@@ -164,7 +164,10 @@ fn backups_of_api_2_find_the_log_by_themselves() {
     end(&mut member);
     let data = member.dir.path().join("data").display().to_string();
     for side in Side::available() {
-        let copy = member.dir.path().join(format!("copy{}", side as u8));
+        let copy = member
+            .dir
+            .path()
+            .join(format!("copy{}", u8::from(side == Side::Ours)));
         let to = copy.display().to_string();
         let words = ["backup", "--data-dir", &data, "--backup-dir", &to];
         let made = ctl2(side, &[&words[..], &["--with-v3"]].concat());

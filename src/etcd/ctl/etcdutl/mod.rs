@@ -78,7 +78,7 @@ fn wal_dir(data_dir: &Path) -> PathBuf {
 }
 
 /// `DIR/member/snap/db`.
-fn database_file(data_dir: &Path) -> PathBuf {
+pub fn database_file(data_dir: &Path) -> PathBuf {
     snap_dir(data_dir).join("db")
 }
 

@@ -244,6 +244,7 @@ impl Options {
             backend_batch_limit: usize::try_from(values.int("backend-batch-limit")).unwrap_or(0),
             max_txn_ops: to_size(values.uint("max-txn-ops")),
             max_request_bytes: to_size(values.uint("max-request-bytes")),
+            max_learners: usize::try_from(values.int("max-learners")).unwrap_or(0),
             pre_vote: values.bool("pre-vote"),
             force_new_cluster: values.bool("force-new-cluster"),
             auto_compaction,

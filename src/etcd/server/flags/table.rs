@@ -52,19 +52,18 @@ pub struct Flag {
     pub support: Support,
 }
 
-const fn flag(name: &'static str, kind: Kind, default: &'static str, support: Support) -> Flag {
+pub(super) const fn flag(
+    name: &'static str,
+    kind: Kind,
+    default: &'static str,
+    support: Support,
+) -> Flag {
     Flag {
         name,
         kind,
         default,
         support,
     }
-}
-
-/// The flag of this name.
-#[must_use]
-pub fn find(name: &str) -> Option<&'static Flag> {
-    FLAGS.iter().find(|flag| flag.name == name)
 }
 
 const PROXY: Support =

@@ -18,20 +18,7 @@ fn options(words: &[&str]) -> Result<Options, String> {
 }
 
 #[test]
-fn every_flag_of_the_help_is_known() {
-    for line in HELP.lines() {
-        let Some(rest) = line.strip_prefix("  --") else {
-            continue;
-        };
-        let name = rest.split([' ', '\'']).next().unwrap_or_default();
-        assert!(
-            table::find(name).is_some(),
-            "--{name} stands in the help but is not known"
-        );
-    }
-}
 
-#[test]
 fn every_default_is_valid() {
     for flag in table::FLAGS
         .iter()

@@ -9,8 +9,8 @@ use wire::etcdserverpb::{
 };
 
 use super::framing::{Chunk, Requests, Responses, decode};
-use super::{Context, caller, status};
-use crate::server::EtcdError;
+use super::{Context, access::Access, caller, status};
+use crate::server::{Caller, EtcdError};
 
 fn not_found(error: &EtcdError) -> bool {
     matches!(
@@ -25,6 +25,8 @@ impl Context {
         request: Request<LeaseGrantRequest>,
     ) -> Result<Response<LeaseGrantResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
+        self.require_since_3_6(&caller(&request), Access::User)
+            .await?;
         self.server
             .lease_grant(&caller(&request), request.into_inner())
             .await
@@ -37,6 +39,8 @@ impl Context {
         request: Request<LeaseRevokeRequest>,
     ) -> Result<Response<LeaseRevokeResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
+        self.require_since_3_6(&caller(&request), Access::User)
+            .await?;
         self.server
             .lease_revoke(&caller(&request), request.into_inner())
             .await
@@ -50,13 +54,18 @@ impl Context {
         requests: Requests,
     ) -> Result<Responses, Status> {
         let needs_leader = self.admit_stream(request.metadata(), false)?;
-        let state = Box::new((self.clone(), requests, self.interrupted(needs_leader)));
+        let state = Box::new((
+            self.clone(),
+            caller(request),
+            requests,
+            self.interrupted(needs_leader),
+        ));
         let responses = stream::unfold(state, |mut state| async move {
-            let (context, requests, interrupted) = &mut *state;
+            let (context, caller, requests, interrupted) = &mut *state;
             let response = tokio::select! {
                 biased;
                 error = interrupted => Err(error),
-                response = context.renew_next(requests) => response.transpose()?,
+                response = context.renew_next(caller, requests) => response.transpose()?,
             };
             Some((response, state))
         });
@@ -68,6 +77,8 @@ impl Context {
         request: Request<LeaseTimeToLiveRequest>,
     ) -> Result<Response<LeaseTimeToLiveResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
+        self.require_since_3_6(&caller(&request), Access::User)
+            .await?;
         let caller = caller(&request);
         let request = request.into_inner();
         let id = request.id;
@@ -91,16 +102,24 @@ impl Context {
         request: Request<LeaseLeasesRequest>,
     ) -> Result<Response<LeaseLeasesResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
+        self.require_since_3_6(&caller(&request), Access::AllLeases)
+            .await?;
         let mut response = self.server.lease_leases();
         self.server.fill(&mut response.header);
         Ok(Response::new(response))
     }
 
-    async fn renew_next(&self, requests: &mut Requests) -> Result<Option<Chunk>, Status> {
+    async fn renew_next(
+        &self,
+        caller: &Caller,
+        requests: &mut Requests,
+    ) -> Result<Option<Chunk>, Status> {
         let Some(message) = requests.next().await? else {
             return Ok(None);
         };
         let request: LeaseKeepAliveRequest = decode(message)?;
+        self.require_since_3_6(caller, Access::Lease(request.id))
+            .await?;
         // The header is made first: a client must not see a revision at which
         // the lease may already have been gone.
         let mut answer = LeaseKeepAliveResponse {

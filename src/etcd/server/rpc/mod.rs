@@ -1,5 +1,6 @@
 //! etcd's v3 gRPC services on a [`Server`] (`server/etcdserver/api/v3rpc`).
 
+mod access;
 mod auth;
 mod backlog;
 mod cluster;

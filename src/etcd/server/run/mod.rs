@@ -23,7 +23,6 @@ pub use daemon::notify_ready;
 use crate::{
     flags::{self, Asked, EnvNote, Options, Trouble, Values},
     log::{self, Level},
-    version::VERSION,
 };
 
 /// Runs a member until it is told to stop. `args[0]` is the program's name.
@@ -57,12 +56,15 @@ fn configure(args: &[String]) -> Configured {
         Ok(Asked::Run(values)) => Ok(values),
         Ok(Asked::Help) => {
             eprintln!("{}", flags::USAGE);
-            println!("{}", flags::HELP.trim_end_matches('\n').to_owned() + "\n");
+            println!("{}", flags::help());
             return Configured::Done(ExitCode::SUCCESS);
         }
         Err(Trouble::Usage(text)) => {
             eprintln!("{text}\n{}", flags::USAGE);
             return Configured::Done(ExitCode::from(2));
+        }
+        Err(Trouble::Stray(word)) if etcd_line::since_3_6() => {
+            Err(format!("{word:?} is not a valid flag"))
         }
         Err(Trouble::Stray(word)) => Err(format!("'{word}' is not a valid flag")),
     };
@@ -74,8 +76,7 @@ fn configure(args: &[String]) -> Configured {
     }
     let read = values.and_then(read_settings);
     let options = read.and_then(|mut values| {
-        let logging = flags::logging(&values)?;
-        log::install(logging.level, &logging.outputs).map_err(|error| error.to_string())?;
+        start_logging(&mut values)?;
         let host = host::default_host();
         let used = match &host {
             Ok(host) => values.advertise(host)?,
@@ -110,6 +111,20 @@ fn configure(args: &[String]) -> Configured {
     }
 }
 
+/// Sets up the log, and warns there about deprecated flags.
+fn start_logging(values: &mut Values) -> Result<(), String> {
+    let warnings = flags::translate(values)?;
+    let logging = flags::logging(values)?;
+    log::install(logging.level, &logging.outputs).map_err(|error| error.to_string())?;
+    if values.text("log-format") == "console" {
+        log::use_console_format();
+    }
+    for warning in &warnings {
+        crate::warn!("etcdmain/config.go:270", warning);
+    }
+    Ok(())
+}
+
 fn say(warnings: &[(&'static str, String)]) {
     for (caller, text) in warnings {
         crate::warn!(caller, text);
@@ -117,7 +132,7 @@ fn say(warnings: &[(&'static str, String)]) {
 }
 
 fn print_version() {
-    println!("etcd Version: {VERSION}");
+    println!("etcd Version: {}", etcd_line::version());
     println!("Git SHA: kubedrill-{}", env!("CARGO_PKG_VERSION"));
     println!("Go Version: none (Rust)");
     let arch = match std::env::consts::ARCH {

@@ -5,7 +5,6 @@ use std::time::Duration;
 use crate::{
     flags::{Discovery, Options, url::strings},
     server::{AutoCompaction, ClusterState, Server},
-    version::VERSION,
 };
 
 /// Logs the start or end of shutdown.
@@ -73,7 +72,7 @@ pub(super) fn log_start(options: &Options, initialized: bool) {
     };
     crate::info!(
         "embed/etcd.go:311", "starting an etcd server",
-        "etcd-version" => VERSION,
+        "etcd-version" => etcd_line::version(),
         "git-sha" => concat!("kubedrill-", env!("CARGO_PKG_VERSION")),
         "go-version" => "none (Rust)",
         "go-os" => std::env::consts::OS,

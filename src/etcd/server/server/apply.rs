@@ -84,6 +84,7 @@ impl Applier {
     }
 
     async fn entries(&mut self, entries: Vec<lib::Entry>) -> Result<(), EtcdError> {
+        let before = self.store().membership();
         for entry in entries {
             // After a snapshot was installed, raft may name entries that it covers.
             if entry.index <= self.applied.index {
@@ -107,7 +108,8 @@ impl Applier {
             }
         }
         let _ = self.done.send(Done::Applied(self.applied.index));
-        self.maybe_snapshot()
+        let downgraded = self.server.follow_version(&before)?;
+        self.maybe_snapshot(downgraded)
     }
 
     fn publish(&self) {
@@ -336,6 +338,7 @@ impl Applier {
         snapshots::recover_v2(self.server.config(), self.store(), &snapshot)
             .map_err(|error| trouble("v2 store", &error))?;
         crate::info!("etcdserver/server.go:1409", "restored v2 store");
+        super::versions::adopt(self.store())?;
 
         self.reconnect();
         self.applied = Applied {
@@ -398,10 +401,10 @@ impl Applier {
         );
     }
 
-    fn maybe_snapshot(&mut self) -> Result<(), EtcdError> {
+    fn maybe_snapshot(&mut self, forced: bool) -> Result<(), EtcdError> {
         let applied = &self.applied;
         let count = self.server.0.config.snapshot_count;
-        if applied.index - applied.snapshot <= count {
+        if applied.index - applied.snapshot <= count && !forced {
             return Ok(());
         }
         crate::info!("etcdserver/server.go:1473", "triggering snapshot",

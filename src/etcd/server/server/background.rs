@@ -1,11 +1,11 @@
-//! Background tasks: commits, compaction, lease expiry, publishing the member's attributes and
-//! deciding the cluster version.
+//! Background tasks: commits, compaction, lease expiry and publishing the member's attributes.
 
 use std::time::Duration;
 
-use wire::etcdserverpb::{self as pb, Request};
+use wire::etcdserverpb::{self as pb, InternalRaftRequest};
+use wire::membershippb::{Attributes, ClusterMemberAttrSetRequest};
 
-use super::{AutoCompaction, Caller, EtcdError, Server, VERSION};
+use super::{AutoCompaction, Caller, EtcdError, Server};
 use crate::log::{self, Level};
 use crate::measures::measures;
 use crate::rt;
@@ -17,10 +17,6 @@ const LEASES_AT_ONCE: usize = 16;
 const LEASES_PER_ROUND: usize = 500;
 /// Maximum number of checkpoints per log entry (`maxLeaseCheckpointBatchSize`).
 const CHECKPOINTS_AT_ONCE: usize = 1000;
-/// How often the members' versions are looked at (`monitorVersionInterval`).
-const VERSION_INTERVAL: Duration = Duration::from_secs(5);
-/// The cluster version while some member's version is unknown (`version.MinClusterVersion`).
-const MIN_CLUSTER_VERSION: &str = "3.0.0";
 /// Pause between two steps of a compaction.
 const COMPACTION_PAUSE: Duration = Duration::from_millis(10);
 /// How often unsynced watches catch up.
@@ -154,13 +150,20 @@ impl Server {
             self.0.config.client_urls.join(" ")
         );
         loop {
-            let request = Request {
-                method: "PUT".into(),
-                path: path.clone().into(),
-                val: attributes.clone().into(),
-                ..Request::default()
+            let request = InternalRaftRequest {
+                cluster_member_attr_set: Some(ClusterMemberAttrSetRequest {
+                    member_id: self.id(),
+                    member_attributes: Some(Attributes {
+                        name: config.name.clone(),
+                        client_urls: config.client_urls.clone(),
+                    }),
+                }),
+                ..Default::default()
             };
-            match self.propose_v2(request).await {
+            match self
+                .propose_metadata(request, path.clone(), attributes.clone())
+                .await
+            {
                 Ok(()) => {
                     crate::info!("etcdserver/server.go:2140",
                         "published local member to cluster through raft",
@@ -179,78 +182,6 @@ impl Server {
                     "error" => error.to_string()),
             }
         }
-    }
-
-    /// As the leader, keeps the cluster version at the lowest of its members.
-    pub(crate) async fn monitor_versions(self) {
-        let mut first_commits = self.0.progress.first_commits.subscribe();
-        // A sole member may lead before this task runs.
-        first_commits.mark_changed();
-        loop {
-            tokio::select! {
-                biased;
-                _ = first_commits.changed() => {}
-                () = rt::sleep(VERSION_INTERVAL) => {}
-            }
-            if !self.is_leader() {
-                continue;
-            }
-            let decided = self.lowest_version().await;
-            let present = self.cluster_version();
-            let wanted = match (present.as_deref(), decided) {
-                (None, decided) => decided.unwrap_or_else(|| MIN_CLUSTER_VERSION.into()),
-                (Some(present), Some(decided)) if is_raise(present, &decided) => decided,
-                _ => continue,
-            };
-            match present.as_deref().map(short) {
-                None => crate::info!("etcdserver/server.go:2651",
-                    "setting up initial cluster version using v2 API",
-                    "cluster-version" => short(&wanted)),
-                Some(from) => crate::info!("etcdserver/server.go:2656",
-                    "updating cluster version using v2 API",
-                    "from" => from, "to" => short(&wanted)),
-            }
-            let request = Request {
-                method: "PUT".into(),
-                path: "/0/version".into(),
-                val: wanted.clone().into(),
-                ..Request::default()
-            };
-            match self.propose_v2(request).await {
-                Ok(()) => crate::info!("etcdserver/server.go:2675", "cluster version is updated",
-                    "cluster-version" => short(&wanted)),
-                Err(EtcdError::Stopped) => return,
-                Err(error) => crate::warn!("etcdserver/server.go:2682",
-                    "failed to update cluster version", "error" => error.to_string()),
-            }
-        }
-    }
-
-    /// The lowest minor version of all members; `None` if one is unreachable.
-    async fn lowest_version(&self) -> Option<String> {
-        let mut lowest = parse_version(VERSION)?;
-        let members = self.membership();
-        for member in members
-            .members
-            .values()
-            .filter(|member| member.id != self.id())
-        {
-            let mut found = None;
-            for url in &member.peer_urls {
-                let asked = self.0.peers.version(url.clone(), self.request_timeout());
-                if let Ok(versions) = asked.await {
-                    found = Some(versions);
-                    break;
-                }
-            }
-            let Some(versions) = found else {
-                crate::warn!("etcdserver/cluster_util.go:155", "failed to get version",
-                    "remote-member-id" => format!("{:x}", member.id));
-                return None;
-            };
-            lowest = lowest.min(parse_version(&versions.server)?);
-        }
-        Some(format!("{}.{}.0", lowest.0, lowest.1))
     }
 
     /// Runs auto-compaction on the leader (`--auto-compaction-mode`).
@@ -339,25 +270,4 @@ pub(crate) fn commit(store: &mvcc::Store) -> mvcc::Result<bool> {
         measures().backend_commit.observe(begun.elapsed());
     }
     Ok(written)
-}
-
-/// Major and minor version.
-fn parse_version(version: &str) -> Option<(u64, u64)> {
-    let mut parts = version.split('.');
-    Some((parts.next()?.parse().ok()?, parts.next()?.parse().ok()?))
-}
-
-/// Shortens a version to major and minor, e.g. `3.5`.
-pub(super) fn short(version: &str) -> String {
-    parse_version(version).map_or_else(
-        || version.to_owned(),
-        |(major, minor)| format!("{major}.{minor}"),
-    )
-}
-
-fn is_raise(from: &str, to: &str) -> bool {
-    match (parse_version(from), parse_version(to)) {
-        (Some(from), Some(to)) => from.0 == to.0 && from.1 < to.1,
-        _ => false,
-    }
 }

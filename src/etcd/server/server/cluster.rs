@@ -227,7 +227,11 @@ impl Server {
             }
         }
         let voters = self.voting_ids();
-        if self.connected_since(&voters, HEALTH_INTERVAL) < voters.len() {
+        let needed = match etcd_line::since_3_6() {
+            true => quorum(voters.len() + 1).min(voters.len()),
+            false => voters.len(),
+        };
+        if self.connected_since(&voters, HEALTH_INTERVAL) < needed {
             return Err(EtcdError::Unhealthy);
         }
         Ok(())

@@ -108,7 +108,7 @@ pub struct Config {
     /// `--experimental-warning-apply-duration`: requests that take longer than this are logged;
     /// zero is etcd's 100 ms.
     pub warning_apply_duration: Duration,
-    /// `--experimental-max-learners`.
+    /// `--max-learners`, since 3.6.
     pub max_learners: usize,
     /// `--client-cert-auth`: the client certificate identifies the user.
     pub client_cert_auth: bool,

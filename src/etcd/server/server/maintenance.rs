@@ -8,7 +8,7 @@ use std::{
 use mvcc::{Response, Store};
 use wire::etcdserverpb::{self as pb, AlarmType, InternalRaftRequest};
 
-use super::{Caller, EtcdError, Server, VERSION};
+use super::{Caller, EtcdError, Server};
 use crate::rt;
 use crate::{
     measures::{While, measures, timed},
@@ -27,7 +27,7 @@ impl Server {
         errors.extend(self.0.store.alarms().iter().map(alarm_text));
         pb::StatusResponse {
             header: Some(self.header_at(self.0.store.revision())),
-            version: VERSION.to_owned(),
+            version: etcd_line::version().to_owned(),
             db_size: self.0.store.size_bytes() as i64,
             leader,
             raft_index: progress.committed(),
@@ -36,6 +36,28 @@ impl Server {
             errors,
             db_size_in_use: self.0.store.in_use_bytes() as i64,
             is_learner: self.is_learner(),
+            ..self.status_since_3_6()
+        }
+    }
+
+    fn status_since_3_6(&self) -> pb::StatusResponse {
+        if !etcd_line::since_3_6() {
+            return pb::StatusResponse::default();
+        }
+        let mvcc::Downgrade {
+            enabled,
+            target_version,
+        } = self.membership().downgrade.clone();
+        pb::StatusResponse {
+            storage_version: self.0.store.storage_version().unwrap_or_default(),
+            db_size_quota: match self.0.config.quota_backend_bytes {
+                0 => mvcc::DEFAULT_QUOTA,
+                bytes => bytes,
+            },
+            downgrade_info: Some(pb::DowngradeInfo {
+                enabled,
+                target_version,
+            }),
             ..Default::default()
         }
     }
@@ -252,6 +274,9 @@ fn alarm_text(alarm: &pb::AlarmMember) -> String {
     }
     if alarm.alarm != AlarmType::None as i32 {
         text += &format!("alarm:{} ", alarm.alarm().as_str_name());
+    }
+    if etcd_line::since_3_7() {
+        text.pop();
     }
     text
 }

@@ -12,7 +12,7 @@ use tokio::sync::{Notify, mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    Clock, Config, EtcdError, Inner, Network, Server, VERSION,
+    Clock, Config, EtcdError, Inner, Network, Server,
     apply::Applier,
     auth::bcrypt_cost,
     bootstrap::{self, Boot},
@@ -130,7 +130,7 @@ impl Server {
             .unwrap_or_else(|| "to_be_decided".into());
         crate::info!("etcdserver/server.go:864", "starting etcd server",
             "local-member-id" => format!("{:x}", self.id()),
-            "local-server-version" => VERSION,
+            "local-server-version" => etcd_line::version(),
             "cluster-id" => format!("{:x}", self.cluster_id()),
             "cluster-version" => version);
     }

@@ -4,6 +4,7 @@ use std::{io, sync::Arc};
 
 use axum::{body::Body, extract::Request, response::Response};
 use bytes::{Buf, Bytes};
+use etcd_line::major_minor;
 use futures_util::StreamExt;
 use http::{HeaderMap, Method, StatusCode};
 use http_body_util::{BodyExt, Limited};
@@ -13,14 +14,13 @@ use tokio_util::io::StreamReader;
 use wire::raftpb::MessageType;
 
 use super::{
-    RaftTransport,
+    MIN_CLUSTER_VERSION, RaftTransport,
     codec::{self, Kind},
     stream,
 };
 use crate::{
     answer, metrics,
     server::{EtcdError, IncomingSnapshot, Transport},
-    version::{MIN_CLUSTER_VERSION, VERSION, major_minor},
 };
 
 /// Maximum size of a posted message in bytes.
@@ -115,9 +115,10 @@ impl RaftTransport {
         {
             Ok(response) | Err(response) => response,
         };
-        response
-            .headers_mut()
-            .insert("X-Server-Version", http::HeaderValue::from_static(VERSION));
+        response.headers_mut().insert(
+            "X-Server-Version",
+            http::HeaderValue::from_static(etcd_line::version()),
+        );
         self.with_cluster_id(response)
     }
 
@@ -316,13 +317,14 @@ impl RaftTransport {
             text(headers, "X-Etcd-Cluster-ID"),
         );
         let own_cluster = format!("{:x}", self.shared.identity.cluster_id);
+        let local = etcd_line::version();
         let reason = if major_minor(server) < major_minor(MIN_CLUSTER_VERSION) {
             Some(format!(
-                "remote version is too low: remote[{name}]={server}, local={VERSION}"
+                "remote version is too low: remote[{name}]={server}, local={local}"
             ))
-        } else if major_minor(min_cluster) > major_minor(VERSION) {
+        } else if major_minor(min_cluster) > major_minor(local) {
             Some(format!(
-                "local version is too low: remote[{name}]={server}, local={VERSION}"
+                "local version is too low: remote[{name}]={server}, local={local}"
             ))
         } else {
             None
@@ -333,7 +335,10 @@ impl RaftTransport {
                 format!("{:x}", self.shared.identity.member_id),
             ),
             ("local-member-cluster-id", own_cluster.clone()),
-            ("local-member-server-version", VERSION.to_owned()),
+            (
+                "local-member-server-version",
+                etcd_line::version().to_owned(),
+            ),
             (
                 "local-member-server-minimum-cluster-version",
                 MIN_CLUSTER_VERSION.to_owned(),

@@ -35,7 +35,6 @@ use crate::{
         BoxFuture, EtcdError, FollowerStats, Identity, Network, PeerClient, RaftInbox,
         SnapshotSource, Transport,
     },
-    version::{MIN_CLUSTER_VERSION, VERSION},
 };
 pub use client::{LeaseInternalRequest, LeaseInternalResponse};
 use connect::HttpClient;
@@ -43,6 +42,8 @@ use peer::Peer;
 
 /// The response body that signals incompatible versions.
 const INCOMPATIBLE_VERSION: &str = "incompatible version";
+/// The oldest cluster version that this server supports.
+const MIN_CLUSTER_VERSION: &str = "3.0.0";
 /// The response body that signals a different cluster.
 const CLUSTER_ID_MISMATCH: &str = "cluster ID mismatch";
 /// The response to a removed member.
@@ -168,7 +169,7 @@ impl Shared {
             .method(method)
             .uri(format!("{}{path}", url.trim_end_matches('/')))
             .header("X-Server-From", hex_header(self.identity.member_id))
-            .header("X-Server-Version", VERSION)
+            .header("X-Server-Version", etcd_line::version())
             .header("X-Min-Cluster-Version", MIN_CLUSTER_VERSION)
             .header("X-Etcd-Cluster-ID", hex_header(self.identity.cluster_id))
             .header("X-PeerURLs", &self.peer_urls)

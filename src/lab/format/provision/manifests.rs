@@ -113,8 +113,28 @@ fn probe(target: &str, kind: &str) -> String {
     text + &format!("      periodSeconds: {period}\n      timeoutSeconds: 15\n")
 }
 
+/// The flags that etcd 3.6 renamed.
+fn etcd_features(line: etcd_line::Line) -> [&'static str; 2] {
+    match line {
+        etcd_line::Line::V3_5 => [
+            "--experimental-initial-corrupt-check=true",
+            "--experimental-watch-progress-notify-interval=5s",
+        ],
+        _ => [
+            "--feature-gates=InitialCorruptCheck=true",
+            "--watch-progress-notify-interval=5s",
+        ],
+    }
+}
+
 /// `etcd.yaml` of the member `name`; `initial_cluster` names all members.
-pub fn etcd(name: &str, address: Ipv4Addr, initial_cluster: &str, state: &str) -> String {
+pub fn etcd(
+    line: etcd_line::Line,
+    name: &str,
+    address: Ipv4Addr,
+    initial_cluster: &str,
+    state: &str,
+) -> String {
     let pki = "/etc/kubernetes/pki/etcd";
     let mut command = vec![
         "etcd".to_owned(),
@@ -122,8 +142,6 @@ pub fn etcd(name: &str, address: Ipv4Addr, initial_cluster: &str, state: &str) -
         format!("--cert-file={pki}/server.crt"),
         "--client-cert-auth=true".into(),
         "--data-dir=/var/lib/etcd".into(),
-        "--experimental-initial-corrupt-check=true".into(),
-        "--experimental-watch-progress-notify-interval=5s".into(),
         format!("--initial-advertise-peer-urls=https://{address}:2380"),
         format!("--initial-cluster={initial_cluster}"),
     ];
@@ -143,9 +161,11 @@ pub fn etcd(name: &str, address: Ipv4Addr, initial_cluster: &str, state: &str) -
         "--snapshot-count=10000".into(),
         format!("--trusted-ca-file={pki}/ca.crt"),
     ]);
+    command.extend(etcd_features(line).map(String::from));
+    command[1..].sort_by(|a, b| a.split('=').next().cmp(&b.split('=').next()));
     Pod {
         name: "etcd",
-        image: "registry.k8s.io/etcd:3.5.16-0",
+        image: &format!("registry.k8s.io/etcd:{}-0", line.version()),
         annotation: Some((
             "kubeadm.kubernetes.io/etcd.advertise-client-urls",
             format!("https://{address}:2379"),

@@ -152,8 +152,9 @@ pub fn nodes(
             cluster.keep_history,
         )?);
         if !stacked.is_empty() {
-            node.files
-                .extend(stacked_member_files(&pki, name, *address, stacked)?);
+            node.files.extend(stacked_member_files(
+                lab.etcd, &pki, name, *address, stacked,
+            )?);
             // kubeadm makes it for root alone.
             node.directories.push(Directory {
                 path: "/var/lib/etcd".into(),
@@ -194,6 +195,10 @@ pub fn nodes(
     }
     for node in &mut fabric.nodes {
         node.files.push(profile(lab));
+        node.files.push(File::new(
+            etcd_line::NODE_FILE,
+            format!("{}\n", lab.etcd.name()),
+        ));
     }
     Ok(fabric)
 }
@@ -354,6 +359,7 @@ fn manifest_file(pod: &str, text: String) -> File {
 
 /// The member beside an API server: its certificates and its static Pod.
 fn stacked_member_files(
+    line: etcd_line::Line,
     pki: &ClusterPki,
     name: &str,
     address: Ipv4Addr,
@@ -364,7 +370,7 @@ fn stacked_member_files(
     for (file, pair) in pki.member(name, address)? {
         files.extend(pair_files(file, &pair));
     }
-    let text = manifests::etcd(name, address, &initial_cluster(members), "new");
+    let text = manifests::etcd(line, name, address, &initial_cluster(members), "new");
     files.push(manifest_file("etcd", text));
     Ok(files)
 }

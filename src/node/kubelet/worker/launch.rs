@@ -270,6 +270,9 @@ impl Worker {
 
     fn environment(&self, spec: &Value) -> Result<Vec<(String, String)>, String> {
         let mut environment = Vec::new();
+        if let Some(line) = image::etcd_line(object::text(spec, "image")) {
+            environment.push((etcd_line::VARIABLE.into(), line.name().into()));
+        }
         for one in object::list(spec, "env") {
             let name = object::text(one, "name").to_owned();
             let value = match object::text(one, "valueFrom.fieldRef.fieldPath") {

@@ -274,6 +274,12 @@ impl Gateway {
             _permit: permit,
         };
         let mut response = if method.streams_out {
+            // A refused keepalive sets the HTTP status, so its first result is awaited.
+            if path.ends_with("/LeaseKeepAlive")
+                && let Err(failed) = answers.prefetch().await
+            {
+                return Ok(failed.stream_response());
+            }
             answer::ok("application/json", Body::from_stream(answers.lines()))
         } else {
             let message = answers
@@ -388,6 +394,20 @@ struct Answers {
 }
 
 impl Answers {
+    /// Waits until the first message begins to arrive, or the stream ends.
+    async fn prefetch(&mut self) -> Result<(), Failed> {
+        let Some(Ok(frame)) = self.body.frame().await else {
+            return Ok(());
+        };
+        if let Some(data) = frame.data_ref() {
+            self.buffer.extend_from_slice(data);
+        }
+        frame
+            .trailers_ref()
+            .and_then(Failed::of)
+            .map_or(Ok(()), Err)
+    }
+
     /// The next message; `None` if the stream ended successfully.
     async fn next(&mut self) -> Result<Option<Json>, Failed> {
         let internal = |message: String| Failed {

@@ -77,8 +77,10 @@ impl Backend {
                 // lease/lessor.go: defaultLeaseCheckpointInterval
                 lease_checkpoint_interval: config.lease_checkpoint.then_some(5 * 60 * 1000),
                 lease_checkpoint_persist: config.lease_checkpoint_persist,
+                max_learners: config.max_learners,
             },
         )?;
+        super::super::versions::check_storage(&store)?;
         log_restored(&store);
         Ok(Self {
             store: Arc::new(store),

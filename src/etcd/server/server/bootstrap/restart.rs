@@ -12,7 +12,7 @@ use wire::{
 };
 
 use super::{
-    super::{Config, EtcdError, Identity, apply::Applied, cluster_log, snapshots},
+    super::{Config, EtcdError, Identity, apply::Applied, cluster_log, snapshots, versions},
     Backend, Boot, Paths, change_entry, memory_log, storage, wal_options,
 };
 
@@ -84,17 +84,18 @@ pub(super) fn restart(
     }
     // Membership is rebuilt from the snapshot and all later entries. The database only applies
     // those above its consistent index.
-    let membership = match &snapshot {
+    let mut membership = match &snapshot {
         Some(snapshot) => snapshots::membership(snapshot).map_err(storage)?,
         None => mvcc::Membership::default(),
     };
+    let stored = backend.store.membership();
+    membership.downgrade = stored.downgrade.clone();
+    if etcd_line::since_3_6() {
+        membership.version = stored.version.clone();
+    }
     cluster_log::recovered(identity, &membership);
-    let downgrade = backend.store.membership().downgrade.clone();
-    may_start(&downgrade)?;
-    backend.store.set_membership(mvcc::Membership {
-        downgrade,
-        ..membership
-    });
+    backend.store.set_membership(membership);
+    versions::adopt(&backend.store)?;
     let metadata = snapshot.map(|snapshot| snapshot.metadata);
     let at = metadata.clone().unwrap_or_default();
     Ok(Boot {
@@ -175,21 +176,5 @@ fn force_alone(
     }
     crate::info!("etcdserver/raft.go:618", "forcing restart member",
         "local-member-id" => format!("{own:x}"), "commit-index" => hard_state.commit);
-    Ok(())
-}
-
-/// During a downgrade, only the target version may start (`mustDetectDowngrade`).
-fn may_start(downgrade: &mvcc::Downgrade) -> Result<(), EtcdError> {
-    use crate::server::VERSION;
-    let own = crate::server::downgrade::cluster_version(VERSION);
-    let target = crate::server::downgrade::cluster_version(&downgrade.target_version);
-    if downgrade.enabled && target.is_some() && target != own {
-        return Err(EtcdError::Start(format!(
-            "invalid downgrade; server version is not allowed to join when downgrade is enabled \
-             (current server version {VERSION}, target cluster version {}); \
-             start it with a server of that version, or cancel the downgrade",
-            downgrade.target_version
-        )));
-    }
     Ok(())
 }

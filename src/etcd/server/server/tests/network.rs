@@ -12,7 +12,7 @@ use wire::{etcdserverpb as pb, raftpb::Message};
 
 use crate::server::{
     BoxFuture, EtcdError, Identity, IncomingSnapshot, Inner, Network, PeerClient, PeerMembers,
-    PeerVersions, RaftInbox, Server, SnapshotSource, Transport, VERSION,
+    PeerVersions, RaftInbox, Server, SnapshotSource, Transport,
 };
 
 #[derive(Default)]
@@ -183,7 +183,7 @@ impl PeerClient for MemoryNetwork {
         Box::pin(async move {
             let server = self.server(&url)?;
             Ok(PeerVersions {
-                server: VERSION.into(),
+                server: etcd_line::version().into(),
                 cluster: server
                     .cluster_version()
                     .unwrap_or_else(|| "not_decided".into()),
