@@ -510,7 +510,7 @@ fn errors_neither_hide_nor_cause_others() {
             "{ members = 99999999999999999999 }",
             "out-of-range 99999999999999999999",
         ),
-        ("{ history = '', order = [] }", "path ''"),
+        ("{ history = '', order = [] }", "cluster ''; path ''"),
         ("{ history = '/a', order = [] }", "cluster '/a'"),
         ("{ file = '', exists = false }", "path ''"),
         ("{ history = [], order = [{}] }", "path []; event {}"),
