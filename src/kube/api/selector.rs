@@ -6,7 +6,6 @@
 use serde_json::{Map, Value};
 
 use crate::object::{at, list, text};
-use crate::resources::{JOBS, Resource};
 
 /// A selector syntax error.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -366,11 +365,15 @@ impl FieldSelector {
     }
 
     /// Refuses fields that the kind can't be selected by, with the server's text.
-    pub fn check(&self, resource: &Resource) -> Result<(), SelectorError> {
-        let selectable = &resource.selectable_fields;
+    pub fn check(
+        &self,
+        kind: &str,
+        namespaced: bool,
+        selectable: &[String],
+    ) -> Result<(), SelectorError> {
         let known = |field: &String| match field.as_str() {
             "metadata.name" => true,
-            "metadata.namespace" => resource.namespaced || selectable.is_empty(),
+            "metadata.namespace" => namespaced || selectable.is_empty(),
             _ => selectable.contains(field),
         };
         let Some((field, ..)) = self.terms.iter().find(|term| !known(&term.0)) else {
@@ -380,7 +383,7 @@ impl FieldSelector {
             format!(
                 "\"{field}\" is not a known field selector: only \"metadata.name\", \"metadata.namespace\""
             )
-        } else if resource.is(&JOBS) {
+        } else if kind == "Job" {
             format!("field label \"{field}\" not supported for Job")
         } else {
             format!("field label not supported: {field}")

@@ -54,7 +54,14 @@ impl ListOptions {
             _ => options.list_errors(),
         };
         options::refuse("ListOptions", &errors)?;
-        options.fields.check(resource).map_err(bad)?;
+        options
+            .fields
+            .check(
+                &resource.kind,
+                resource.namespaced,
+                &resource.selectable_fields,
+            )
+            .map_err(bad)?;
         if !name.is_empty() && options.fields.wanted("metadata.name") != Some(name) {
             if !options.fields.terms.is_empty() {
                 return Err(Failure::bad_request(
