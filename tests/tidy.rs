@@ -83,6 +83,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "base/net",
             "etcd/wire",
             "kube/api",
+            "kube/client",
             "kube/component",
         ],
     ),

@@ -1,6 +1,7 @@
 //! Our API server must answer as kube-apiserver 1.37 does. [`server`] starts either one, and
 //! [`rows`] describes the tables of requests in `apiserver_conformance/*.rows`.
 
+mod access;
 mod hostile;
 pub mod rows;
 pub mod server;

@@ -4,6 +4,7 @@
 //! A thread stands in for the kubelet: it reports every scheduled Pod as running, and
 //! finishes deletions.
 
+mod access;
 mod changes;
 mod guards;
 mod kinds;
@@ -131,6 +132,11 @@ impl Cluster {
             &[
                 format!("--kubeconfig={kcm}"),
                 format!("--root-ca-file={ca}"),
+                "--use-service-account-credentials".to_owned(),
+                format!(
+                    "--service-account-private-key-file={}",
+                    cluster.file("sa.key")
+                ),
                 format!("--cluster-signing-cert-file={ca}"),
                 format!("--cluster-signing-key-file={}", cluster.file("ca.key")),
                 NO_HEALTH_PORT.to_owned(),

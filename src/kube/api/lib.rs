@@ -22,6 +22,7 @@ pub mod placement;
 pub mod pod_resources;
 pub mod protobuf;
 pub mod quantity;
+pub mod quota;
 pub mod request;
 pub mod resources;
 pub mod schema;

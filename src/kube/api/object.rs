@@ -35,6 +35,11 @@ pub fn list<'a>(object: &'a Value, path: &str) -> &'a [Value] {
     at(object, path).as_array().map_or(&[], Vec::as_slice)
 }
 
+/// The strings in the list at `path`.
+pub fn strings<'a>(object: &'a Value, path: &str) -> impl Iterator<Item = &'a str> + use<'a> {
+    list(object, path).iter().filter_map(Value::as_str)
+}
+
 /// The map at `path`, if there is one.
 pub fn map<'a>(object: &'a Value, path: &str) -> Option<&'a Map<String, Value>> {
     at(object, path).as_object()

@@ -38,7 +38,8 @@ pub fn add(total: &mut Amounts, more: &Amounts) {
     }
 }
 
-pub(crate) fn read(object: &Value, path: &str) -> Amounts {
+/// The resource list at `path`; empty if it is missing.
+pub fn read(object: &Value, path: &str) -> Amounts {
     map(object, path)
         .into_iter()
         .flatten()
@@ -76,7 +77,8 @@ pub(crate) fn of_containers(spec: &Value, kind: &str) -> Amounts {
     total
 }
 
-fn raise(total: &mut Amounts, at_least: Amounts) {
+/// Raises each amount to its counterpart in `at_least`.
+pub fn raise(total: &mut Amounts, at_least: Amounts) {
     for (name, amount) in at_least {
         let have = total.entry(name).or_insert(amount);
         if amount > *have {

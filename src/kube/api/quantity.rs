@@ -102,6 +102,14 @@ impl Quantity {
         }
     }
 
+    /// The difference, in the same form as [`Quantity::plus`].
+    pub fn minus(self, other: Quantity) -> Quantity {
+        self.plus(Quantity {
+            nano: other.nano.saturating_neg(),
+            ..other
+        })
+    }
+
     /// Converts to the notation of `other`. If that differs, the value is rounded up to whole
     /// units.
     #[must_use]

@@ -1,6 +1,5 @@
 //! State shared by all requests: configuration, storage, caches, access control.
 
-use std::collections::HashMap;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -8,16 +7,18 @@ use std::time::Duration;
 
 use kube_api::resources::Resource;
 use net::tls::ClientConfig;
-use parking_lot::Mutex;
 use serde_json::Value;
 
+use crate::audit::Auditor;
 use crate::authn::Authenticator;
 use crate::authz::Authorizer;
 use crate::cache::Cache;
+use crate::caches::Caches;
 use crate::etcd::{Etcd, EtcdError, Written};
 use crate::fresh::Fresh;
 use crate::kinds::Kinds;
 use crate::status::Failure;
+use crate::webhook::Webhook;
 
 /// Settings that come from flags.
 #[derive(Debug, Clone)]
@@ -34,8 +35,6 @@ pub struct Settings {
     pub event_ttl: i64,
     /// `--kubelet-preferred-address-types`.
     pub address_types: Vec<String>,
-    /// The admission plugins that are disabled.
-    pub disabled_admission: Vec<String>,
     /// `--service-account-max-token-expiration` in seconds; 0 is no limit.
     pub max_token_seconds: i64,
 }
@@ -48,11 +47,14 @@ pub struct App {
     pub kinds: Kinds,
     /// Storage.
     pub etcd: Etcd,
-    caches: Arc<Caches>,
+    pub caches: Arc<Caches>,
     /// Authenticates requests.
     pub authenticator: Authenticator,
     /// Authorizes requests.
     pub authorizer: Authorizer,
+    pub admission: Admission,
+    /// `None` without an audit log.
+    pub auditor: Option<Arc<Auditor>>,
     /// The TLS configuration for connections to kubelets.
     pub kubelet_tls: Fresh<ClientConfig>,
     /// Whether the bootstrap objects are in place.
@@ -63,30 +65,18 @@ pub struct App {
     pub stopping: tokio::sync::watch::Sender<bool>,
 }
 
-/// The watch caches, created on first use.
-pub struct Caches {
-    etcd: Etcd,
-    by_prefix: Mutex<HashMap<String, Arc<Cache>>>,
-}
-
-impl Caches {
-    /// Creates an empty set of caches.
-    pub fn new(etcd: Etcd) -> Arc<Caches> {
-        Arc::new(Caches {
-            etcd,
-            by_prefix: Mutex::new(HashMap::new()),
-        })
-    }
-
-    /// The cache of a resource's prefix.
-    pub fn of(&self, resource: &Resource) -> Arc<Cache> {
-        let prefix = resource.key_prefix("");
-        let mut caches = self.by_prefix.lock();
-        let cache = caches
-            .entry(prefix.clone())
-            .or_insert_with(|| Cache::new(prefix, self.etcd.clone()));
-        Arc::clone(cache)
-    }
+/// The admission plugins' settings and state.
+pub struct Admission {
+    pub enabled: Vec<&'static str>,
+    /// The configurations from `--admission-control-config-file`, by plugin.
+    pub configs: Value,
+    pub image_policy: Option<Webhook>,
+    /// How long Pods tolerate a node that isn't ready, by default.
+    pub not_ready_seconds: i64,
+    /// How long Pods tolerate an unreachable node, by default.
+    pub unreachable_seconds: i64,
+    /// Held while quotas are charged.
+    pub charging: tokio::sync::Mutex<()>,
 }
 
 /// `count` random characters of the alphabet that generated names use.
@@ -112,30 +102,6 @@ impl From<EtcdError> for Failure {
 }
 
 impl App {
-    /// Assembles the server's state.
-    pub fn new(
-        settings: Settings,
-        kinds: Kinds,
-        etcd: Etcd,
-        caches: Arc<Caches>,
-        authenticator: Authenticator,
-        authorizer: Authorizer,
-        kubelet_tls: Fresh<ClientConfig>,
-    ) -> App {
-        App {
-            settings,
-            kinds,
-            etcd,
-            caches,
-            authenticator,
-            authorizer,
-            kubelet_tls,
-            bootstrapped: AtomicBool::new(false),
-            allocation: tokio::sync::Mutex::new(()),
-            stopping: tokio::sync::watch::channel(false).0,
-        }
-    }
-
     /// The cache of a resource.
     pub fn cache(&self, resource: &Resource) -> Arc<Cache> {
         self.caches.of(resource)
@@ -145,17 +111,7 @@ impl App {
     pub async fn drop_unused_caches(self: Arc<Self>) {
         let mut changes = self.kinds.subscribe();
         while changes.changed().await.is_ok() {
-            self.caches.by_prefix.lock().retain(|prefix, cache| {
-                let used = self
-                    .kinds
-                    .current()
-                    .iter()
-                    .any(|kind| kind.key_prefix("") == *prefix);
-                if !used {
-                    cache.stop();
-                }
-                used
-            });
+            self.caches.retain(&self.kinds.current());
         }
     }
 
@@ -247,8 +203,7 @@ impl App {
         namespace: &str,
         name: &str,
     ) -> Result<Option<Arc<Value>>, Failure> {
-        let cache = self.cache(resource);
-        cache.start();
+        let cache = self.caches.settled(resource).await;
         if let Some(found) = cache.get(&resource.key(namespace, name)) {
             return Ok(Some(found));
         }

@@ -1,6 +1,7 @@
 //! The etcd client: ranges, transactions, leases and watches over gRPC, with fail-over between the
 //! endpoints of `--etcd-servers`.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
@@ -63,6 +64,11 @@ struct Target {
     channel: Channel,
 }
 
+/// The `pods` of `/registry/pods/…`.
+fn directory(key: &str) -> &str {
+    key.split('/').nth(2).unwrap_or("")
+}
+
 /// A handle on the cluster; clones share connections.
 #[derive(Clone)]
 pub struct Etcd {
@@ -72,6 +78,8 @@ pub struct Etcd {
     timeout: Duration,
     /// Encryption at rest.
     encryption: Arc<Encryption>,
+    /// The revision and time of the last write, by [`directory`].
+    written: Arc<parking_lot::Mutex<HashMap<String, (i64, Instant)>>>,
 }
 
 /// The end of the range of keys that begin with `prefix`.
@@ -151,6 +159,7 @@ impl Etcd {
             lease: Arc::new(Mutex::new(None)),
             timeout: Duration::from_secs(5),
             encryption: Arc::default(),
+            written: Arc::default(),
         })
     }
 
@@ -356,9 +365,21 @@ impl Etcd {
             })
             .await?;
         if response.succeeded {
-            return Ok(Written::Done(response.header.map_or(0, |h| h.revision)));
+            let revision = response.header.map_or(0, |h| h.revision);
+            let newest = (revision.max(self.last_write(key)), Instant::now());
+            self.written
+                .lock()
+                .insert(directory(key).to_owned(), newest);
+            return Ok(Written::Done(revision));
         }
         Ok(Written::Lost)
+    }
+
+    /// The revision of our last write to this key's resource; 0 unless it was in the last second.
+    pub fn last_write(&self, key: &str) -> i64 {
+        let last = self.written.lock().get(directory(key)).copied();
+        last.filter(|(_, time)| time.elapsed().as_secs() == 0)
+            .map_or(0, |(revision, _)| revision)
     }
 
     /// Writes `value` if the key's modification revision is `expected` (0: absent).

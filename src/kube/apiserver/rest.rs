@@ -4,10 +4,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use http::{Response, StatusCode};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::app::App;
-use crate::authz::Attributes;
 use crate::notes::Notes;
 use crate::request::{Accept, Query, RequestInfo};
 use crate::status::Failure;
@@ -22,7 +21,6 @@ pub mod discovery;
 pub mod escalation;
 pub mod eviction;
 pub mod health;
-pub mod limits;
 pub mod list;
 pub mod list_options;
 pub mod metrics;
@@ -31,11 +29,11 @@ pub mod options;
 pub mod patch;
 mod present;
 pub mod proxy;
-pub mod resize;
 pub mod reviews;
 pub mod route;
 pub mod services;
 pub mod subresources;
+pub mod tokens;
 pub mod update;
 pub mod view;
 pub mod watch;
@@ -52,6 +50,8 @@ pub struct Context {
     pub app: Arc<App>,
     /// The user, after impersonation.
     pub user: User,
+    /// Warnings, and details for the audit log.
+    pub notes: Arc<Notes>,
     /// The parsed request.
     pub info: RequestInfo,
     /// Query parameters.
@@ -62,8 +62,6 @@ pub struct Context {
     pub agent: String,
     /// The body's media type, without parameters.
     pub content_type: String,
-    /// Warnings for the response.
-    pub notes: Arc<Notes>,
 }
 
 /// A body of bytes.
@@ -163,57 +161,4 @@ impl Context {
             .get("fieldManager")
             .map_or_else(|| self.agent.chars().take(128).collect(), str::to_string)
     }
-}
-
-/// Refuses what the user may not do.
-pub fn authorize(app: &App, user: &User, info: &RequestInfo) -> Result<(), Failure> {
-    let open = ["/healthz", "/livez", "/readyz"];
-    if open.contains(&info.path.as_str()) {
-        return Ok(());
-    }
-    let wanted = Attributes {
-        verb: info.verb.clone(),
-        group: info.group.clone(),
-        resource: info.resource.clone(),
-        subresource: info.subresource.clone(),
-        namespace: info.namespace.clone(),
-        name: info.name.clone(),
-        path: info.path.clone(),
-    };
-    let decision = app.authorizer.authorize(user, &wanted);
-    if decision.allowed {
-        return Ok(());
-    }
-    let mut why = wanted.refusal(user);
-    if !decision.reason.is_empty() {
-        why.push_str(": ");
-        why.push_str(&decision.reason);
-    }
-    if info.resource.is_empty() {
-        return Err(Failure {
-            details: json!({}),
-            ..Failure::new(403, "Forbidden", format!("forbidden: {why}"))
-        });
-    }
-    let qualified = if info.group.is_empty() {
-        info.resource.clone()
-    } else {
-        format!("{}.{}", info.resource, info.group)
-    };
-    let message = if info.name.is_empty() {
-        format!("{qualified} is forbidden: {why}")
-    } else {
-        format!("{qualified} \"{}\" is forbidden: {why}", info.name)
-    };
-    let mut details = json!({"kind": info.resource});
-    if !info.name.is_empty() {
-        details["name"] = json!(info.name);
-    }
-    if !info.group.is_empty() {
-        details["group"] = json!(info.group);
-    }
-    Err(Failure {
-        details,
-        ..Failure::new(403, "Forbidden", message)
-    })
 }

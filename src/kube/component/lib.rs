@@ -12,6 +12,7 @@ use kube_api::flags::{self, gates};
 
 pub mod health;
 mod host;
+pub mod token;
 
 use go::klog;
 

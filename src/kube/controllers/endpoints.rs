@@ -329,12 +329,12 @@ impl Controller {
         set(&mut new, "ports", json!(ports));
         let written = if current.is_some() {
             self.shared
-                .client
+                .client_of("endpointslice-controller")
                 .update(&self.slices.resource, &new, "")
                 .await
         } else {
             self.shared
-                .client
+                .client_of("endpointslice-controller")
                 .create(&self.slices.resource, namespace, new)
                 .await
         };

@@ -42,6 +42,10 @@ pub fn await_cluster(fabric: &Fabric, scene: &Scene, lab: &Lab) -> Result<(), Er
             ("NODES".into(), nodes.to_string()),
             ("APIS".into(), apis.join(" ")),
             ("UPLOADS".into(), uploads),
+            (
+                "CONTROL_PLANES".into(),
+                cluster.control_plane_names().join(" "),
+            ),
         ],
         ..Exec::bash(provision::BOOTSTRAP)
     };

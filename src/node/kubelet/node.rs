@@ -166,23 +166,14 @@ async fn renew_lease(
     }
 }
 
-/// Whether this is a control plane node, judging by its taints and manifests.
-fn is_control_plane(config: &Config) -> bool {
-    !config.taints.is_empty() || config.manifests.join("kube-apiserver.yaml").exists()
-}
-
 fn registration(config: &Config) -> Value {
-    let mut labels = json!({
+    let labels = json!({
         "beta.kubernetes.io/arch": "amd64",
         "beta.kubernetes.io/os": "linux",
         "kubernetes.io/arch": "amd64",
         "kubernetes.io/hostname": config.node,
         "kubernetes.io/os": "linux",
     });
-    if is_control_plane(config) {
-        labels["node-role.kubernetes.io/control-plane"] = json!("");
-        labels["node.kubernetes.io/exclude-from-external-load-balancers"] = json!("");
-    }
     let cidr = crate::pod_network(config.address);
     let mut node = json!({
         "apiVersion": "v1",

@@ -41,7 +41,7 @@ pub enum Side {
 /// How a server differs from kubeadm's.
 #[derive(Default)]
 pub struct Setup<'a> {
-    /// Each `--name=value` replaces the default flag of that name.
+    /// Each `--name=value` replaces the default flag of that name, and `--name` removes it.
     pub flags: &'a [&'a str],
     /// Names and contents of files in the server's working directory.
     pub files: &'a [(&'a str, &'a str)],
@@ -201,6 +201,11 @@ impl Server {
                 .iter()
                 .any(|flag| flag.split('=').next() == name)
         };
+        let is_default = |name: &str| {
+            FLAGS
+                .iter()
+                .any(|flag| flag.split('=').next() == Some(name))
+        };
         let port = free_port();
         command
             .current_dir(&cluster.directory)
@@ -208,7 +213,12 @@ impl Server {
             .arg(format!("--etcd-servers={}", cluster.etcd_url))
             .arg(format!("--secure-port={port}"))
             .args(FLAGS.iter().filter(|flag| !replaced(flag)))
-            .args(setup.flags);
+            .args(
+                setup
+                    .flags
+                    .iter()
+                    .filter(|flag| flag.contains('=') || !is_default(flag)),
+            );
         let mut runtime = tokio::runtime::Builder::new_multi_thread();
         let runtime = runtime.worker_threads(1).enable_all().build();
         let mut server = Self {

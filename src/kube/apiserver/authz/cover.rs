@@ -8,7 +8,7 @@ use go::quote;
 use kube_api::object::list;
 use serde_json::{Value, json};
 
-use super::{has, path_matches};
+use super::rbac::{has, path_matches};
 
 /// What one verb of a rule is allowed on.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

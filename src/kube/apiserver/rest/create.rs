@@ -6,11 +6,12 @@ use kube_api::resources::Resource;
 use serde_json::{Value, json};
 
 use super::{Answer, Context, admission, codec, escalation, view};
+use crate::admission::Operation;
 use crate::app::suffix;
 use crate::status::Failure;
 
-/// The checked metadata of a new object: name, namespace, identity.
-fn identify(context: &Context, resource: &Resource, object: &mut Value) -> Result<(), Failure> {
+/// Puts a new object in the namespace of the request.
+fn place(context: &Context, resource: &Resource, object: &mut Value) -> Result<(), Failure> {
     let namespace = &context.info.namespace;
     if resource.namespaced {
         let given = object::namespace(object);
@@ -23,6 +24,13 @@ fn identify(context: &Context, resource: &Resource, object: &mut Value) -> Resul
     } else {
         object::remove(object, "metadata.namespace");
     }
+    Ok(())
+}
+
+/// The checked metadata of a new object: name, namespace, identity.
+fn identify(context: &Context, resource: &Resource, object: &mut Value) -> Result<(), Failure> {
+    // A webhook may have changed the namespace.
+    place(context, resource, object)?;
     if object::name(object).is_empty() {
         let prefix = object::text(object, "metadata.generateName").to_string();
         if !prefix.is_empty() {
@@ -76,11 +84,14 @@ pub async fn create_value(
     mut object: Value,
 ) -> Result<Value, Failure> {
     let managed_fields = view::take_managed_fields(&mut object);
+    let mut request = context.admission(Operation::Create, resource, &object, &Value::Null);
+    place(context, resource, &mut object)?;
+    request.mutate(&mut object).await?;
     identify(context, resource, &mut object)?;
     resource.apply_defaults(&mut object);
 
     let name = object::name(&object).to_string();
-    admission::namespace_open(context, resource, &name).await?;
+    request.name.clone_from(&name);
     let allocation = admission::on_create(context, resource, &mut object).await?;
     escalation::check(context, resource, None, &object).await?;
     resource.prepare(&mut object, None, "", &kube_api::time::rfc3339(now()));
@@ -88,6 +99,7 @@ pub async fn create_value(
     if !errors.is_empty() {
         return Err(Failure::invalid(resource, &name, &errors));
     }
+    request.validate(&object).await?;
     view::put_managed_fields(&mut object, managed_fields);
     let created = if context.query.dry_run() {
         context

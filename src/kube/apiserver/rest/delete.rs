@@ -86,6 +86,7 @@ pub async fn delete_one(
         };
         preconditions(resource, &old, options)?;
         protected(resource, name)?;
+        super::admission::delete(context, resource, &old, is_dry(options)).await?;
         let Some(seconds) = grace_seconds(resource, &old, options) else {
             return Ok((old, false));
         };
@@ -199,14 +200,6 @@ fn preconditions(resource: &Resource, old: &Value, options: &Value) -> Result<()
 
 /// Rejects the deletion of protected system objects.
 fn protected(resource: &Resource, name: &str) -> Result<(), Failure> {
-    let forever = ["default", "kube-system", "kube-public"];
-    if resource.is(&resources::NAMESPACES) && forever.contains(&name) {
-        return Err(Failure::forbidden(
-            resource,
-            name,
-            "this namespace may not be deleted",
-        ));
-    }
     let system = ["system-cluster-critical", "system-node-critical"];
     if resource.is(&resources::PRIORITY_CLASSES) && system.contains(&name) {
         return Err(Failure::forbidden(

@@ -102,6 +102,9 @@ pub fn deletion(context: &Context, bytes: &[u8]) -> Result<Value, Failure> {
         }
         kube_api::schema::decode_as(&kube_api::schema::delete_options(), &mut options)
             .map_err(|error| Failure::bad_request(error.to_string()))?;
+        options["kind"] = "DeleteOptions".into();
+        kube_api::object::set_default(&mut options, "apiVersion", "meta.k8s.io/__internal".into());
+        context.notes.record_body(&options);
         options
     };
     check_deletion(&options)?;

@@ -41,12 +41,14 @@ pub async fn patch(context: &Context, resource: &Resource, bytes: &[u8]) -> Answ
     }
     if context.content_type == APPLY {
         let applied = read_configuration(context, resource, bytes)?;
+        context.notes.record_body(&applied);
         return change(context, resource, true, &mut |old| {
             apply(context, resource, old, &applied)
         })
         .await;
     }
     let patch = read_patch(&context.content_type, bytes)?;
+    context.notes.record_body(&patch.value);
     let mut make = |old: &Value| {
         let new = patched(context, kind, view::show(context, resource, old), &patch)?;
         view::check_name(context, resource, &new)?;

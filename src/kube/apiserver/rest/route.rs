@@ -202,6 +202,7 @@ async fn dispatch(context: &Context, request: Request<Incoming>) -> Answer {
     check_path(info, resource)?;
     match info.subresource.as_str() {
         "attach" | "exec" | "log" | "portforward" => {
+            super::admission::connect(context, resource).await?;
             proxy::to_kubelet(context, resource, request).await
         }
         "proxy" => {
@@ -235,7 +236,7 @@ fn handler<'a>(
         _ if !resource.stored() => Box::pin(reviews::review(context, resource, body)),
         (_, "binding") => Box::pin(subresources::bind(context, resource, body)),
         (_, "eviction") => Box::pin(subresources::evict(context, resource, body)),
-        (_, "token") => Box::pin(subresources::token(context, resource, body)),
+        (_, "token") => Box::pin(super::tokens::issue(context, resource, body)),
         ("create", _) => Box::pin(create::create(context, resource, body)),
         ("update", _) => Box::pin(update::update(context, resource, body)),
         ("patch", _) => Box::pin(patch::patch(context, resource, body)),

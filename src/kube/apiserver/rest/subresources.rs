@@ -1,19 +1,22 @@
-//! Subresources that are not simply parts of the object: binding, eviction,
-//! token, approval.
+//! Subresources that are not simply parts of the object: binding and eviction.
 
-use component::{now, uuid};
+use component::now;
 use kube_api::object::{self, at, set, text};
 use kube_api::resources::Resource;
-use kube_api::validate::FieldError;
 use serde_json::{Value, json};
 
 use super::codec::parse;
 use super::{Answer, Context, delete, formatted};
+use crate::admission::Operation;
 use crate::status::{self, Failure};
 
 /// POST of `pods/<name>/binding`, which assigns a Pod to a node.
 pub async fn bind(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
-    let binding = parse(context, bytes)?;
+    let mut binding = parse(context, bytes)?;
+    context
+        .admission(Operation::Create, resource, &binding, &Value::Null)
+        .admit(&mut binding)
+        .await?;
     let node = text(&binding, "target.name").to_string();
     let name = context.info.name.clone();
     if node.is_empty() {
@@ -54,6 +57,12 @@ pub async fn bind(context: &Context, resource: &Resource, bytes: &[u8]) -> Answe
             .flatten()
         {
             object::set_annotation(&mut new, key, value.as_str().unwrap_or(""));
+        }
+        for (key, value) in object::map(&binding, "metadata.labels")
+            .into_iter()
+            .flatten()
+        {
+            new["metadata"]["labels"][key] = json!(value.as_str().unwrap_or(""));
         }
         let time = kube_api::time::rfc3339(now());
         object::set_condition(
@@ -103,7 +112,11 @@ async fn write_whole(
 
 /// POST of `pods/<name>/eviction`.
 pub async fn evict(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
-    let eviction = parse(context, bytes)?;
+    let mut eviction = parse(context, bytes)?;
+    context
+        .admission(Operation::Create, resource, &eviction, &Value::Null)
+        .admit(&mut eviction)
+        .await?;
     let (namespace, name) = (&context.info.namespace, &context.info.name);
     let found = context.app.read(resource, namespace, name).await?;
     let (pod, _) = found.ok_or_else(|| Failure::not_found(resource, name))?;
@@ -120,69 +133,4 @@ pub async fn evict(context: &Context, resource: &Resource, bytes: &[u8]) -> Answ
     super::options::check_deletion(&options)?;
     delete::delete_one(context, resource, namespace, name, &options).await?;
     Ok(formatted(201, &status::success(201), context.accept.yaml))
-}
-
-/// POST of `serviceaccounts/<name>/token`.
-pub async fn token(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
-    let mut request = parse(context, bytes)?;
-    let (namespace, name) = (&context.info.namespace, &context.info.name);
-    let found = context.app.read(resource, namespace, name).await?;
-    let (account, _) = found.ok_or_else(|| Failure::not_found(resource, name))?;
-    let tokens = &context.app.authenticator.tokens;
-    let wanted = object::int(&request, "spec.expirationSeconds").unwrap_or(3600);
-    if wanted < 600 {
-        let error = FieldError::invalid(
-            "spec.expirationSeconds",
-            &json!(wanted),
-            "may not specify a duration less than 10 minutes",
-        );
-        return Err(Failure::invalid_kind(
-            "authentication.k8s.io",
-            "TokenRequest",
-            "",
-            &[error],
-        ));
-    }
-    let limit = context.app.settings.max_token_seconds;
-    let seconds = if limit > 0 { wanted.min(limit) } else { wanted };
-    let mut audiences = at(&request, "spec.audiences").clone();
-    if !audiences.is_array() || object::list(&request, "spec.audiences").is_empty() {
-        audiences = json!(tokens.audiences);
-    }
-    let issued = now();
-    let mut bound = json!({"namespace": namespace,
-        "serviceaccount": {"name": name, "uid": object::uid(&account)}});
-    let reference = at(&request, "spec.boundObjectRef");
-    if reference.is_object() {
-        let kind = text(reference, "kind").to_lowercase();
-        bound[&kind] = json!({"name": text(reference, "name"), "uid": text(reference, "uid")});
-    }
-    let claims = json!({"iss": tokens.issuer(), "sub": format!("system:serviceaccount:{namespace}:{name}"),
-        "aud": audiences, "exp": issued + seconds, "iat": issued, "nbf": issued, "jti": uuid(),
-        "kubernetes.io": bound});
-    let signed = tokens
-        .sign(&claims)
-        .ok_or_else(|| Failure::internal("no --service-account-signing-key-file"))?;
-    set(&mut request, "kind", json!("TokenRequest"));
-    set(
-        &mut request,
-        "apiVersion",
-        json!("authentication.k8s.io/v1"),
-    );
-    set(
-        &mut request,
-        "metadata",
-        json!({"name": name, "namespace": namespace,
-        "creationTimestamp": kube_api::time::rfc3339(issued)}),
-    );
-    set(&mut request, "spec.audiences", audiences);
-    set(&mut request, "spec.expirationSeconds", json!(seconds));
-    object::set_default(&mut request, "spec.boundObjectRef", Value::Null);
-    set(
-        &mut request,
-        "status",
-        json!({"token": signed,
-        "expirationTimestamp": kube_api::time::rfc3339(issued + seconds)}),
-    );
-    Ok(formatted(201, &request, context.accept.yaml))
 }

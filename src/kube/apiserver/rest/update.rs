@@ -7,13 +7,15 @@ use kube_api::resources::{self, Resource};
 use kube_api::validate::FieldError;
 use serde_json::{Value, json};
 
-use super::{Answer, Context, admission, codec, escalation, resize, view};
+use super::{Answer, Context, admission, codec, escalation, view};
+use crate::admission::Operation;
 use crate::etcd::Written;
 use crate::status::Failure;
 
 /// PUT of an object or one of its subresources.
 pub async fn update(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
     let body = codec::object(context, view::kind(context, resource), bytes)?;
+    context.notes.record_body(&body);
     view::check_name(context, resource, &body)?;
     let mut make = |old: &Value| {
         let (name, wanted, found) = (&context.info.name, object::uid(&body), object::uid(old));
@@ -86,10 +88,7 @@ async fn create_instead(
     resource: &Resource,
     mut new: Value,
 ) -> Result<Value, Failure> {
-    // Permission to update or patch doesn't imply permission to create.
-    let mut info = context.info.clone();
-    info.verb = "create".to_string();
-    super::authorize(&context.app, &context.user, &info)?;
+    context.authorize_create().await?;
     object::remove(&mut new, "metadata.resourceVersion");
     super::create::create_value(context, resource, new).await
 }
@@ -166,12 +165,14 @@ async fn prepare<'a>(
     view::take_managed_fields(old);
     resource.apply_defaults(old);
     resource.apply_defaults(new);
+    let request = context.admission(Operation::Update, resource, new, old);
+    request.mutate(new).await?;
     let mut allocation = None;
     if subresource.is_empty() {
         if resource.is(&resources::SERVICES) {
             super::services::keep_addresses(old, new);
         }
-        allocation = admission::on_update(context, resource, old, new).await?;
+        allocation = admission::allocate(context, resource, new).await?;
         escalation::check(context, resource, Some(old), new).await?;
     }
     resource.prepare(new, Some(old), subresource, &kube_api::time::rfc3339(now()));
@@ -179,7 +180,6 @@ async fn prepare<'a>(
     if !errors.is_empty() {
         return Err(Failure::invalid(resource, object::name(new), &errors));
     }
-    escalation::signer(context, resource, old, new)?;
-    resize::check(context, resource, old, new).await?;
+    request.validate(new).await?;
     Ok(allocation)
 }

@@ -46,15 +46,6 @@ pub(super) fn client(
     })
 }
 
-/// A client certificate verifier for the CA in a flag; `None` if the flag isn't set.
-pub(super) fn clients(flags: &Flags, name: &str) -> Result<Option<Fresh<Roots>>, String> {
-    let open = |path: &str| {
-        let path = PathBuf::from(path);
-        Fresh::new(vec![path.clone()], move || Roots::load(&path))
-    };
-    flags.get(name).map(open).transpose()
-}
-
 /// The server's own TLS configuration.
 pub(super) fn server(flags: &Flags) -> Result<Fresh<ServerConfig>, String> {
     let pair = pair(flags, "tls-cert-file", "tls-private-key-file")?

@@ -81,7 +81,8 @@ const KUBERNETES_APPLETS: [&str; 6] = [
 ];
 
 /// Run on the first control plane before a lab's own setup, with NODES (how many there are),
-/// APIS (the addresses of all API servers) and UPLOADS (see [`uploads`]) in its environment.
+/// APIS (the addresses of all API servers), CONTROL_PLANES (their nodes) and UPLOADS (see
+/// [`uploads`]) in its environment.
 pub const BOOTSTRAP: &str = include_str!("bootstrap.sh");
 
 /// Run on the first external member; ends when all of them answer.

@@ -12,7 +12,10 @@ use std::sync::Arc;
 use x509_parser::prelude::FromDer;
 use x509_parser::x509::SubjectPublicKeyInfo;
 
-use crate::user::User;
+/// The issuer of the tokens in Secrets, which have no audience and don't expire.
+pub const LEGACY_ISSUER: &str = "kubernetes/serviceaccount";
+/// The prefix of their private claims.
+pub const LEGACY_PREFIX: &str = "kubernetes.io/serviceaccount/";
 
 /// A public key that tokens are checked with.
 #[derive(Debug, Clone)]
@@ -20,10 +23,6 @@ struct PublicKey {
     /// The key bits of its SubjectPublicKeyInfo.
     bits: Vec<u8>,
 }
-
-/// Checks that the objects behind a token still exist: namespace, service account, its uid, the
-/// bound Pod.
-pub type Alive = Arc<dyn Fn(&Value) -> bool + Send + Sync>;
 
 /// Issues and verifies tokens.
 #[derive(Clone, Default)]
@@ -33,7 +32,6 @@ pub struct Tokens {
     issuers: Vec<String>,
     /// Audiences of the API server itself.
     pub audiences: Vec<String>,
-    alive: Option<Alive>,
 }
 
 impl std::fmt::Debug for Tokens {
@@ -101,14 +99,7 @@ impl Tokens {
             keys,
             issuers,
             audiences,
-            alive: None,
         })
-    }
-
-    /// Adds the check that the account behind a token still exists.
-    pub fn with_alive(mut self, alive: Alive) -> Tokens {
-        self.alive = Some(alive);
-        self
     }
 
     /// The issuer of new tokens.
@@ -178,65 +169,47 @@ impl Tokens {
         serde_json::from_slice(&B64.decode(claims).ok()?).ok()
     }
 
-    /// The user of a currently valid token.
-    pub fn authenticate(&self, token: &str, now: i64) -> Option<User> {
-        let claims = self.verify(token)?;
-        let text = |path: &str| kube_api::object::text(&claims, path).to_string();
-        let issuer = text("iss");
-        if !self.issuers.contains(&issuer) {
-            return None;
-        }
-        let number = |name: &str| claims.get(name).and_then(Value::as_i64);
-        if number("exp").is_some_and(|exp| exp <= now)
-            || number("nbf").is_some_and(|nbf| nbf > now + 10)
-        {
-            return None;
-        }
-        let audiences: Vec<&str> = match &claims["aud"] {
-            Value::String(one) => vec![one],
-            Value::Array(many) => many.iter().filter_map(Value::as_str).collect(),
-            _ => Vec::new(),
+    /// A valid token's claims, and those of the `wanted` audiences that it is for. `None` if the
+    /// token isn't one of ours. Doesn't check that the account still exists.
+    pub fn claims(
+        &self,
+        token: &str,
+        wanted: &[String],
+        now: i64,
+    ) -> Result<Option<(Value, Vec<String>)>, String> {
+        let ours = |claims: &Value| {
+            claims["iss"] == LEGACY_ISSUER
+                || self.issuers.iter().any(|issuer| claims["iss"] == *issuer)
         };
-        if !audiences
+        let Some(claims) = self.verify(token).filter(ours) else {
+            return Ok(None);
+        };
+        let given: Vec<String> = match &claims["aud"] {
+            Value::Null => self.audiences.clone(),
+            Value::String(one) => vec![one.clone()],
+            _ => kube_api::object::strings(&claims, "aud")
+                .map(str::to_owned)
+                .collect(),
+        };
+        let shared: Vec<String> = given
             .iter()
-            .any(|a| self.audiences.iter().any(|b| a == b))
-        {
-            return None;
+            .filter(|a| wanted.contains(a))
+            .cloned()
+            .collect();
+        if shared.is_empty() {
+            let [given, wanted] =
+                [&given, wanted].map(|all| all.iter().map(go::quote).collect::<Vec<_>>().join(" "));
+            return Err(format!(
+                "token audiences [{given}] is invalid for the target audiences [{wanted}]"
+            ));
         }
-        if self.alive.as_ref().is_some_and(|alive| !alive(&claims)) {
-            return None;
+        if claims["exp"].as_i64().is_some_and(|end| end <= now) {
+            return Err("service account token has expired".into());
         }
-        let bound = claims.get("kubernetes.io")?;
-        let namespace = kube_api::object::text(bound, "namespace");
-        let account = kube_api::object::text(bound, "serviceaccount.name");
-        let mut user = User {
-            name: format!("system:serviceaccount:{namespace}:{account}"),
-            uid: kube_api::object::text(bound, "serviceaccount.uid").to_string(),
-            groups: vec![
-                "system:serviceaccounts".to_string(),
-                format!("system:serviceaccounts:{namespace}"),
-            ],
-            ..User::default()
-        };
-        let id = text("jti");
-        if !id.is_empty() {
-            user.extra.insert(
-                "authentication.kubernetes.io/credential-id".to_string(),
-                vec![format!("JTI={id}")],
-            );
+        if claims["nbf"].as_i64().is_some_and(|start| start > now + 60) {
+            return Err("service account token is not valid yet".into());
         }
-        for (kind, key) in [("pod", "pod"), ("node", "node")] {
-            for field in ["name", "uid"] {
-                let value = kube_api::object::text(bound, &format!("{kind}.{field}"));
-                if !value.is_empty() {
-                    user.extra.insert(
-                        format!("authentication.kubernetes.io/{key}-{field}"),
-                        vec![value.to_string()],
-                    );
-                }
-            }
-        }
-        Some(user)
+        Ok(Some((claims, shared)))
     }
 }
 
@@ -299,10 +272,13 @@ mod tests {
         let claims = json!({"iss": issuer, "aud": [issuer], "exp": 100,
             "kubernetes.io": {"namespace": "a", "serviceaccount": {"name": "b", "uid": "u"}}});
         let token = tokens.sign(&claims).expect("signs");
-        let user = tokens.authenticate(&token, 50).expect("good");
-        assert_eq!(user.name, "system:serviceaccount:a:b");
-        assert!(tokens.authenticate(&token, 100).is_none());
+        let check = |token: &str, now| tokens.claims(token, &tokens.audiences, now);
+        assert_eq!(check(&token, 50), Ok(Some((claims, vec![issuer]))));
+        assert_eq!(
+            check(&token, 100),
+            Err("service account token has expired".into())
+        );
         let forged = format!("{}x", &token[..token.len() - 1]);
-        assert!(tokens.authenticate(&forged, 50).is_none());
+        assert_eq!(check(&forged, 50), Ok(None));
     }
 }

@@ -5,36 +5,38 @@
 use std::collections::BTreeMap;
 
 use kube_api::object::{self, at, list, map, set_default, text};
-use kube_api::quantity::Quantity;
-use kube_api::resources::{self, Resource};
+use kube_api::pod_resources::{self, Amounts, read as amounts};
+use kube_api::resources::{LIMIT_RANGES, PODS};
 use serde_json::{Value, json};
 
-use super::Context;
-use crate::status::Failure;
+use super::{Request, Verdict};
+use crate::config_file::aggregate;
 
-/// Quantities by the name of their resource.
-type Amounts = BTreeMap<String, Quantity>;
+/// An existing Pod's resources change only through `resize`.
+fn applies(request: &Request<'_>) -> bool {
+    let fixed = request.resource.is(&PODS) && request.subresource.is_empty();
+    request.creates() || !fixed && !object::deleting(request.old)
+}
 
-/// Fills in a new Pod's defaults, and refuses a Pod or claim beyond the limits.
-pub async fn admit(
-    context: &Context,
-    resource: &Resource,
-    object: &mut Value,
-) -> Result<(), Failure> {
-    let ranges = &resources::LIMIT_RANGES;
-    let cache = context.app.fresh(ranges).await?;
-    let ranges = cache
-        .list(&ranges.key_prefix(&context.info.namespace))
-        .items;
-    if resource.is(&resources::PODS) {
-        for range in &ranges {
-            fill(object, list(range, "spec.limits"));
+/// Fills in a Pod's defaults.
+pub async fn mutate(request: &Request<'_>, pod: &mut Value) -> Verdict {
+    if applies(request) && request.resource.is(&PODS) {
+        for range in request.list(&LIMIT_RANGES).await? {
+            fill(pod, list(&range, "spec.limits"));
         }
     }
-    for range in &ranges {
+    Ok(())
+}
+
+/// Refuses a Pod or claim beyond the limits.
+pub async fn validate(request: &Request<'_>, object: &Value) -> Verdict {
+    if !applies(request) {
+        return Ok(());
+    }
+    for range in &request.list(&LIMIT_RANGES).await? {
         let mut wrong = Vec::new();
         for limit in list(range, "spec.limits") {
-            match (resource.plural.as_str(), text(limit, "type")) {
+            match (request.resource.plural.as_str(), text(limit, "type")) {
                 ("pods", "Container") => {
                     for container in containers(object) {
                         let amounts = |kind: &str| amounts(at(container, "resources"), kind);
@@ -42,7 +44,10 @@ pub async fn admit(
                     }
                 }
                 ("pods", "Pod") => {
-                    let (requests, limits) = (total(object, "requests"), total(object, "limits"));
+                    let mut pod = object.clone();
+                    object::remove(&mut pod, "spec.overhead");
+                    let (requests, limits) =
+                        (pod_resources::requests(&pod), pod_resources::limits(&pod));
                     check(limit, &requests, &limits, &mut wrong);
                 }
                 ("persistentvolumeclaims", "PersistentVolumeClaim") => {
@@ -55,12 +60,7 @@ pub async fn admit(
                 _ => {}
             }
         }
-        let why = match wrong.as_slice() {
-            [] => continue,
-            [one] => one.clone(),
-            all => format!("[{}]", all.join(", ")),
-        };
-        return Err(Failure::forbidden(resource, object::name(object), &why));
+        aggregate(&wrong).map_err(|why| request.forbidden(why))?;
     }
     Ok(())
 }
@@ -112,59 +112,6 @@ fn fill(pod: &mut Value, limits: &[Value]) {
     if !notes.is_empty() {
         let note = format!("LimitRanger plugin set: {}", notes.join("; "));
         object::set_annotation(pod, "kubernetes.io/limit-ranger", &note);
-    }
-}
-
-fn amounts(resources: &Value, kind: &str) -> Amounts {
-    map(resources, kind)
-        .into_iter()
-        .flatten()
-        .filter_map(|(name, value)| Some((name.clone(), Quantity::parse(value.as_str()?)?)))
-        .collect()
-}
-
-fn add(to: &mut Amounts, more: &Amounts) {
-    for (name, amount) in more {
-        let sum = to.get(name).map_or(*amount, |have| have.plus(*amount));
-        to.insert(name.clone(), sum);
-    }
-}
-
-/// A Pod's effective resources. Containers run together, init containers in sequence, and sidecars
-/// alongside everything after them. Pod-level resources take precedence.
-fn total(pod: &Value, kind: &str) -> Amounts {
-    let of = |container: &Value| amounts(at(container, "resources"), kind);
-    let mut all = Amounts::new();
-    for container in list(pod, "spec.containers") {
-        add(&mut all, &of(container));
-    }
-    let (mut staying, mut highest) = (Amounts::new(), Amounts::new());
-    for container in list(pod, "spec.initContainers") {
-        let mut now = of(container);
-        if text(container, "restartPolicy") == "Always" {
-            add(&mut all, &now);
-            add(&mut staying, &now);
-            now = staying.clone();
-        } else {
-            add(&mut now, &staying);
-        }
-        raise(&mut highest, &now);
-    }
-    raise(&mut all, &highest);
-    for (name, amount) in amounts(at(pod, "spec.resources"), kind) {
-        if matches!(name.as_str(), "cpu" | "memory") {
-            all.insert(name, amount);
-        }
-    }
-    all
-}
-
-/// Brings each amount up to the one of `least`.
-fn raise(amounts: &mut Amounts, least: &Amounts) {
-    for (name, amount) in least {
-        if amounts.get(name).is_none_or(|have| have < amount) {
-            amounts.insert(name.clone(), *amount);
-        }
     }
 }
 
@@ -308,6 +255,6 @@ mod tests {
         let container = |cpu: &str, policy: &str| json!({"restartPolicy": policy, "resources": {"requests": {"cpu": cpu}}});
         let pod = json!({"spec": {"containers": [container("1", ""), container("1", "")],
             "initContainers": [container("1", "Always"), container("4", "")]}});
-        assert_eq!(total(&pod, "requests")["cpu"].value(), 5);
+        assert_eq!(pod_resources::requests(&pod)["cpu"].value(), 5);
     }
 }
