@@ -156,8 +156,10 @@ pub(crate) fn job(new: &mut Value, write: &Write<'_>) {
         return;
     }
     let (name, uid) = (json!(object::name(new)), json!(object::uid(new)));
-    // A Job without labels of its own shares those of its template.
-    let shared = at(new, "metadata.labels") == at(new, LABELS);
+    // A Job without labels of its own shares those of its template. An invalid name is
+    // reported only there.
+    let shared = at(new, "metadata.labels") == at(new, LABELS)
+        && crate::names::label_value(object::name(new)).is_empty();
     for (path, label, value) in [
         (LABELS, "job-name", &name),
         (LABELS, "controller-uid", &uid),

@@ -53,10 +53,17 @@ pub(crate) fn priority(class: &Field<'_>) {
 
 /// A RuntimeClass.
 pub(crate) fn runtime(class: &Field<'_>) {
-    class.at("handler").fixed();
-    if class.old.is_none() && !class.at("handler").is_empty() {
-        class.at("handler").declared().format(dns_label);
-    }
+    let handler = class.at("handler");
+    handler.fixed(|handler| {
+        if !handler.is_empty() {
+            handler.format(|name| {
+                dns_label(name)
+                    .into_iter()
+                    .map(|text| text.replace("63 characters", "63 bytes"))
+            });
+        }
+    });
+    handler.declared().required("");
     super::resources::overhead(&class.at("overhead.podFixed").called("overhead"));
     class.at("scheduling.nodeSelector").labels();
     tolerations(&class.at("scheduling"));

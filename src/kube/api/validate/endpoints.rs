@@ -78,10 +78,11 @@ pub(crate) fn slice(slice: &Field<'_>) {
             self::endpoint(&endpoint, kind.text());
         }
     }
-    kind.fixed();
-    if !kind.changed() && !kind.is_empty() {
-        kind.declared().one_of(&["FQDN", "IPv4", "IPv6"]);
-    }
+    kind.fixed(|kind| {
+        if kind.required("") {
+            kind.one_of(&["FQDN", "IPv4", "IPv6"]);
+        }
+    });
 }
 
 fn endpoint(endpoint: &Field<'_>, kind: &str) {

@@ -202,7 +202,7 @@ impl Field<'_> {
         }
     }
 
-    fn add_text(&self, reason: &'static str, message: String) {
+    pub(super) fn add_text(&self, reason: &'static str, message: String) {
         self.add(FieldError {
             reason,
             field: self.path.clone(),
@@ -430,14 +430,15 @@ impl Field<'_> {
         }
     }
 
-    /// The declarative rules "required" and "immutable".
-    pub(crate) fn fixed(&self) {
-        if !self.changed() {
-            self.declared().required("");
-            return;
+    /// The declarative rule "immutable" and other `rules`. If the field has changed, their
+    /// handwritten twins apply instead.
+    pub(crate) fn fixed(&self, rules: Rules) {
+        if self.changed() {
+            rules(self);
+            self.declared().immutable();
+        } else {
+            rules(&self.declared());
         }
-        self.required("");
-        self.declared().immutable();
     }
 
     /// A map of labels.

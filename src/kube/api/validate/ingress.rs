@@ -140,7 +140,7 @@ fn reference(reference: &Field<'_>) {
 /// An IngressClass.
 pub(crate) fn class(class: &Field<'_>) {
     let controller = class.at("spec.controller");
-    controller.immutable();
+    controller.immutable_typed("s");
     controller.shorter(250);
     domain_path(&controller);
     let parameters = class.at("spec.parameters");

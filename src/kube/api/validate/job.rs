@@ -332,7 +332,7 @@ fn suspended(spec: &Field<'_>) {
 pub(crate) fn cron_job(job: &Field<'_>) {
     let spec = job.at("spec");
     let schedule = spec.at("schedule");
-    if schedule.required("") {
+    if schedule.declared().required("") {
         schedule.format(cron::problem);
         if schedule.text().contains("TZ") {
             schedule.invalid("cannot use TZ or CRON_TZ in schedule, use timeZone field instead");

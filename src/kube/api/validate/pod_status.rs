@@ -188,6 +188,12 @@ fn addresses(status: &Field<'_>, single: &str) {
     }
     let all: Vec<&str> = items.iter().map(|item| item.text_at("ip")).collect();
     address::dual_stack(&status.at(&plural), "[PodIP", &all);
+    if single == "podIP" && all.first() == Some(&"") {
+        status.at(&plural).invalid_typed(
+            "[PodIP",
+            "podIP and podIPs must either both be set or both be unset",
+        );
+    }
 }
 
 /// Checks the reported health of a container's devices.

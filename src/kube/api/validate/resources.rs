@@ -5,6 +5,7 @@ use serde_json::Value;
 use super::field::Field;
 use super::internal;
 use super::names::{dns_label, dns_subdomain, qualified_name};
+use super::quota::amount;
 use crate::object::{list, text};
 use crate::pod_resources::of_containers;
 use crate::quantity::Quantity;
@@ -99,12 +100,13 @@ pub(super) fn overhead(amounts: &Field<'_>) {
 fn requirements(resources: &Field<'_>, name_rules: impl Fn(&str, &Field<'_>)) {
     for (name, limit) in resources.entries("limits") {
         name_rules(name, &limit);
-        amount(name, &limit);
+        amount(&limit, name);
+        whole_pages(name, &limit);
     }
 
     for (name, request) in resources.entries("requests") {
         name_rules(name, &request);
-        amount(name, &request);
+        amount(&request, name);
         let limit = resources.at("limits").key(name).quantity();
         let strict = is_huge(name) || !is_native(name);
         let Some(wanted) = request.quantity() else {
@@ -127,6 +129,7 @@ fn requirements(resources: &Field<'_>, name_rules: impl Fn(&str, &Field<'_>)) {
                 .missing("Limit must be set for non overcommitable resources"),
             _ => {}
         }
+        whole_pages(name, &request);
     }
     let has = |test: fn(&str) -> bool| {
         ["limits", "requests"]
@@ -206,11 +209,11 @@ pub(super) fn container_name(name: &str, amount: &Field<'_>) {
     }
 }
 
-fn amount(name: &str, amount: &Field<'_>) {
+fn whole_pages(name: &str, amount: &Field<'_>) {
     let Some(value) = amount.quantity() else {
         return;
     };
-    super::quota::amount(amount, name);
+
     let page = name
         .strip_prefix("hugepages-")
         .map(|size| Quantity::parse(size).unwrap_or(Quantity::ZERO));

@@ -62,7 +62,7 @@ fn is_headless(spec: &Value) -> bool {
 
 fn external_name(spec: &Field<'_>) {
     for field in ["clusterIPs", "ipFamilies", "ipFamilyPolicy"] {
-        if !spec.at(field).is_empty() {
+        if spec.at(field).is_set() {
             spec.at(field)
                 .forbidden("may not be set for ExternalName services");
         }

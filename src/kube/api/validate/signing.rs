@@ -43,7 +43,7 @@ pub(crate) fn request(request: &Field<'_>) {
         .map_err(|e| e.to_string())
         .and_then(|pem| Request::parse(&pem));
     if let Err(why) = parsed {
-        spec.at("request").invalid(&why);
+        spec.at("request").invalid_typed("*s", &why);
     }
     spec.at("usages").required("");
     let usages = spec.items("usages");
@@ -118,9 +118,11 @@ pub(crate) fn approval(request: &Field<'_>) {
         }
         if FINAL[..2].contains(&kind.text()) && *decision.get_or_insert(kind.text()) != kind.text()
         {
-            conditions.invalid_as(
-                kind.value,
-                "Approved and Denied conditions are mutually exclusive",
+            let [a, b] =
+                ["Approved", "Denied"].map(|kind| format!(r#"conditions[{{"type": "{kind}"}}]"#));
+            conditions.declared().invalid_as(
+                &format!("{{{a}, {b}}}").into(),
+                &format!("must specify at most one of: `{a}`, `{b}`"),
             );
         }
         if repeated {

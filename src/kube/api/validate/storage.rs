@@ -191,6 +191,9 @@ pub(crate) fn capacity(capacity: &Field<'_>) {
 pub(crate) fn attachment(attachment: &Field<'_>) {
     let spec = attachment.at("spec");
     let (source, attacher) = (spec.at("source"), spec.at("attacher"));
+    if spec.changed() {
+        driver_name(&attacher);
+    }
     let volume = source.at("persistentVolumeName");
     match (
         volume.is_set(),
@@ -211,7 +214,6 @@ pub(crate) fn attachment(attachment: &Field<'_>) {
         volume.format(dns_subdomain);
     }
     if spec.changed() {
-        attacher.required("");
         spec.declared().immutable();
     } else if attacher.declared().required("") {
         // The usual rule, except that upper case is allowed.
@@ -224,5 +226,11 @@ pub(crate) fn attachment(attachment: &Field<'_>) {
             });
             texts.collect::<Vec<_>>()
         });
+        if attacher.text().chars().count() > 63 {
+            attacher.declared().add_text(
+                "FieldValueTooLong",
+                "Too long: may not be more than 63 characters".to_owned(),
+            );
+        }
     }
 }

@@ -44,6 +44,13 @@ pub fn keep_addresses(old: &Value, new: &mut Value) {
             set(new, &path, at(old, &path).clone());
         }
     }
+    let families = "spec.ipFamilies";
+    if text(new, "spec.ipFamilyPolicy") == "SingleStack"
+        && at(old, families) == at(new, families)
+        && let [first, _] = list(old, families)
+    {
+        set(new, families, json!([first]));
+    }
     if is_health_checked(new) && at(new, HEALTH_PORT).is_null() {
         object::copy(old, new, HEALTH_PORT);
     }
@@ -270,14 +277,19 @@ fn choose_families(service: &mut Value) -> Result<(), Vec<FieldError>> {
     fail_on(errors)
 }
 
+/// The order in which a range is searched, as in Kubernetes: upwards from a random start, and the
+/// first `reserved` offsets last, since people pick those by hand.
+fn offsets(size: u32, reserved: u32) -> impl Iterator<Item = u32> {
+    let reserved = reserved.min(size - 1);
+    let start = reserved + u32::from_le_bytes(component::random()) % (size - reserved);
+    (start..size).chain(reserved..start).chain(0..reserved)
+}
+
 fn free_address(network: (Ipv4Addr, u8), taken: &HashSet<String>) -> Option<Ipv4Addr> {
     let size = 1u32
         .checked_shl(32 - u32::from(network.1))
         .unwrap_or(u32::MAX);
-    let start = u32::from_le_bytes(component::random());
-    // Scan upwards from a random start, as Kubernetes does.
-    (0..size.min(1 << 20)).find_map(|step| {
-        let offset = start.wrapping_add(step) % size;
+    offsets(size, (size / 16).clamp(16, 256)).find_map(|offset| {
         let address = Ipv4Addr::from(u32::from(network.0).wrapping_add(offset));
         let usable = offset > 1 && offset + 1 < size;
         (usable && !taken.contains(&address.to_string())).then_some(address)
@@ -313,8 +325,13 @@ fn node_ports(
                 .map_err(|why| refuse(FieldError::invalid(field, &json!(given), &why)))?;
         }
     }
+    // A port that has changed is left for validation to refuse.
+    let had_one = others
+        .iter()
+        .any(|other| object::key(other) == key && is_health_checked(other));
     if is_health_checked(service) {
         match object::int(service, HEALTH_PORT) {
+            Some(_) if had_one => {}
             Some(given) => take_port(range, &mut taken, given).map_err(|why| {
                 Failure::internal(format!(
                     "failed to allocate requested HealthCheck NodePort {given}: {why}"
@@ -348,10 +365,9 @@ fn take_port((low, high): (u16, u16), taken: &mut HashSet<i64>, port: i64) -> Re
 }
 
 fn free_port((low, high): (u16, u16), taken: &mut HashSet<i64>) -> Result<i64, Failure> {
-    let size = i64::from(high - low) + 1;
-    let start = i64::from(u16::from_le_bytes(component::random()));
-    (0..size)
-        .map(|step| i64::from(low) + (start + step) % size)
+    let size = u32::from(high - low) + 1;
+    offsets(size, (size / 32).clamp(16, 128))
+        .map(|offset| i64::from(low) + i64::from(offset))
         .find(|candidate| taken.insert(*candidate))
         .ok_or_else(|| Failure::internal("failed to allocate a nodePort: range is full"))
 }
