@@ -5,6 +5,7 @@ mod access;
 mod hostile;
 pub mod rows;
 pub mod server;
+mod validation;
 mod watchers;
 
 use server::{Server, Setup, Side};

@@ -235,14 +235,17 @@ impl Resource {
             .map_or(Ok(Vec::new()), |shape| schema::decode_as(&shape, object))
     }
 
+    /// The version of this kind whose objects are in etcd.
+    pub fn stored_version(&self) -> &Resource {
+        self.conversion
+            .as_ref()
+            .map_or(self, |conversion| &conversion.stored)
+    }
+
     /// Fills in the defaults of a decoded object in its stored version, and adds or drops zero
     /// values as Kubernetes' JSON does.
     pub fn apply_defaults(&self, object: &mut Value) {
-        let stored = self
-            .conversion
-            .as_ref()
-            .map_or(self, |conversion| &conversion.stored);
-        if let Some(shape) = stored.shape() {
+        if let Some(shape) = self.stored_version().shape() {
             crate::defaults::normalize(&shape, object);
         }
         (self.defaults)(object);

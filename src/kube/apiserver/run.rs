@@ -38,10 +38,7 @@ const FLAGS: Table = Table {
     own: &[
         ("admission-control-config-file", Kind::Value),
         ("advertise-address", Kind::Value),
-        (
-            "allow-privileged",
-            Kind::AcceptedSwitch("privileged containers are always allowed"),
-        ),
+        ("allow-privileged", Kind::Switch),
         ("anonymous-auth", Kind::Switch),
         ("api-audiences", Kind::Value),
         (
@@ -202,6 +199,7 @@ fn network(text: &str) -> Result<(Ipv4Addr, u8), String> {
 }
 
 fn settings(flags: &Flags) -> Result<Settings, String> {
+    kube_api::validate::allow_privileged(flags.switch("allow-privileged", false));
     let port = flags.number("secure-port", 6443);
     let address = flags
         .get("advertise-address")

@@ -94,11 +94,7 @@ pub async fn create_value(
     request.name.clone_from(&name);
     let allocation = admission::on_create(context, resource, &mut object).await?;
     escalation::check(context, resource, None, &object).await?;
-    resource.prepare(&mut object, None, "", &kube_api::time::rfc3339(now()));
-    let errors = resource.validate(&object, None, "");
-    if !errors.is_empty() {
-        return Err(Failure::invalid(resource, &name, &errors));
-    }
+    check(context, resource, &mut object, None)?;
     request.validate(&object).await?;
     view::put_managed_fields(&mut object, managed_fields);
     let created = if context.query.dry_run() {
@@ -120,4 +116,27 @@ pub async fn create_value(
     } else {
         Err(Failure::already_exists(resource, &name))
     }
+}
+
+/// Applies the kind's strategy and validates the result. `old` is `None` on creation.
+pub fn check(
+    context: &Context,
+    resource: &Resource,
+    new: &mut Value,
+    old: Option<&Value>,
+) -> Result<(), Failure> {
+    let subresource = &context.info.subresource;
+    resource.prepare(new, old, subresource, &kube_api::time::rfc3339(now()));
+    let errors = resource.validate(new, old, subresource);
+    if !errors.is_empty() {
+        return Err(Failure::invalid(
+            resource.stored_version(),
+            object::name(new),
+            &errors,
+        ));
+    }
+    for warning in resource.warnings(new, old, subresource) {
+        context.notes.warn(warning);
+    }
+    Ok(())
 }

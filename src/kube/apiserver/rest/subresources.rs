@@ -18,38 +18,23 @@ pub async fn bind(context: &Context, resource: &Resource, bytes: &[u8]) -> Answe
         .admit(&mut binding)
         .await?;
     let node = text(&binding, "target.name").to_string();
-    let name = context.info.name.clone();
-    if node.is_empty() {
-        return Err(Failure::bad_request("target.name is required"));
+
+    check_name(context, &binding, "Binding")?;
+    let errors: Vec<String> = kube_api::validate::binding(&binding)
+        .iter()
+        .map(ToString::to_string)
+        .collect();
+    // Kubernetes reports these as a plain error, not as an invalid object.
+    match errors.as_slice() {
+        [] => {}
+        [one] => return Err(Failure::storage(one)),
+        all => return Err(Failure::storage(format!("[{}]", all.join(", ")))),
     }
     let uid = object::uid(&binding).to_string();
     let mut make = |old: &Value| {
-        if !uid.is_empty() && uid != object::uid(old) {
-            return Err(Failure::conflict(
-                resource,
-                &name,
-                &format!(
-                    "Precondition failed: UID in precondition: {uid}, UID in object meta: {}",
-                    object::uid(old)
-                ),
-            ));
-        }
-        if object::deleting(old) {
-            return Err(Failure::conflict(
-                resource,
-                &name,
-                &format!("pod {name} is being deleted, cannot be assigned to a host"),
-            ));
-        }
-        let current = text(old, "spec.nodeName");
-        if !current.is_empty() {
-            return Err(Failure::conflict(
-                resource,
-                &name,
-                &format!("pod {name} is already assigned to node \"{current}\""),
-            ));
-        }
+        check_bindable(resource, old, &uid)?;
         let mut new = old.clone();
+        object::remove(&mut new, "status.nominatedNodeName");
         object::remove(&mut new, "metadata.resourceVersion");
         set(&mut new, "spec.nodeName", json!(node));
         for (key, value) in object::map(&binding, "metadata.annotations")
@@ -75,6 +60,47 @@ pub async fn bind(context: &Context, resource: &Resource, bytes: &[u8]) -> Answe
     // A binding changes both spec and status, so it bypasses the usual separation.
     write_whole(context, resource, &mut make).await?;
     Ok(formatted(201, &status::success(201), context.accept.yaml))
+}
+
+fn check_name(context: &Context, body: &Value, kind: &str) -> Result<(), Failure> {
+    if object::name(body) == context.info.name {
+        return Ok(());
+    }
+    Err(Failure::bad_request(format!(
+        "name in URL does not match name in {kind} object"
+    )))
+}
+
+/// `uid` is the one that the Binding expects; empty for any.
+fn check_bindable(resource: &Resource, pod: &Value, uid: &str) -> Result<(), Failure> {
+    let (name, found, node) = (
+        object::name(pod),
+        object::uid(pod),
+        text(pod, "spec.nodeName"),
+    );
+    if !uid.is_empty() && uid != found {
+        let why =
+            format!("Precondition failed: UID in precondition: {uid}, UID in object meta: {found}");
+        return Err(Failure::conflict(resource, name, &why));
+    }
+    let why = if object::deleting(pod) {
+        "is being deleted, cannot be assigned to a host"
+    } else if !node.is_empty() {
+        &format!("is already assigned to node {node:?}")
+    } else if at(pod, "spec.schedulingGates").is_array() {
+        "has non-empty .spec.schedulingGates"
+    } else {
+        return Ok(());
+    };
+    let message =
+        format!("Operation cannot be fulfilled on pods/binding {name:?}: pod {name} {why}");
+    Err(
+        Failure::new(409, "Conflict", message).with_details(status::kind_details(
+            "",
+            "pods/binding",
+            name,
+        )),
+    )
 }
 
 /// Like [`super::update::change`], but without the split of spec and status and without validation.
@@ -117,6 +143,7 @@ pub async fn evict(context: &Context, resource: &Resource, bytes: &[u8]) -> Answ
         .admission(Operation::Create, resource, &eviction, &Value::Null)
         .admit(&mut eviction)
         .await?;
+    check_name(context, &eviction, "Eviction")?;
     let (namespace, name) = (&context.info.namespace, &context.info.name);
     let found = context.app.read(resource, namespace, name).await?;
     let (pod, _) = found.ok_or_else(|| Failure::not_found(resource, name))?;

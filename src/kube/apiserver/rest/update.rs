@@ -1,6 +1,5 @@
 //! PUT, and the update path shared by all changes to existing objects.
 
-use component::now;
 use kube_api::object::{self, set};
 use kube_api::resources::{self, Resource};
 
@@ -175,11 +174,7 @@ async fn prepare<'a>(
         allocation = admission::allocate(context, resource, new).await?;
         escalation::check(context, resource, Some(old), new).await?;
     }
-    resource.prepare(new, Some(old), subresource, &kube_api::time::rfc3339(now()));
-    let errors = resource.validate(new, Some(old), subresource);
-    if !errors.is_empty() {
-        return Err(Failure::invalid(resource, object::name(new), &errors));
-    }
+    super::create::check(context, resource, new, Some(old))?;
     request.validate(new).await?;
     Ok(allocation)
 }
