@@ -29,9 +29,12 @@ const TABLES: [&str; 5] = ["pods", "workloads", "network", "storage", "others"];
 
 #[test]
 fn every_kind_is_validated_as_by_the_reference() {
-    // The plugin adds a volume with a random name to every Pod.
+    // These would add a volume with a random name to Pods, and write the status of FlowSchemas.
     let setup = Setup {
-        flags: &["--disable-admission-plugins=ServiceAccount"],
+        flags: &[
+            "--disable-admission-plugins=ServiceAccount",
+            "--enable-priority-and-fairness=false",
+        ],
         ..Setup::default()
     };
     super::compare("validation", &setup, &run);
