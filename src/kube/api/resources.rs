@@ -19,6 +19,7 @@ mod builder;
 mod builtin;
 pub mod discovery;
 mod registry;
+mod write;
 
 pub use builtin::*;
 pub use registry::{RegisterError, Registry};
@@ -64,8 +65,8 @@ pub struct Resource {
     pub printer: Printer,
     pub(crate) schema: Option<Schema>,
     defaults: fn(&mut Value),
-    pub(crate) strategy: crate::strategy::Strategy,
-    pub(crate) validation: Validation,
+    strategy: crate::strategy::Strategy,
+    validation: Validation,
     conversion: Option<Conversion>,
 }
 

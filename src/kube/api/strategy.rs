@@ -8,93 +8,36 @@ use crate::object::{
     self, annotation, at, condition, copy, flag, int, list, remove, set, set_annotation,
     set_default, text,
 };
-use crate::resources::Resource;
 
 pub(crate) mod pod;
 
 /// The circumstances of a write.
 pub(crate) struct Write<'a> {
     /// The stored object; `None` on creation.
-    old: Option<&'a Value>,
+    pub(crate) old: Option<&'a Value>,
     /// Empty for the object itself.
-    subresource: &'a str,
-    now: &'a str,
+    pub(crate) subresource: &'a str,
+    pub(crate) now: &'a str,
 }
 
-/// What a kind does in addition to [`Resource::prepare`].
+/// What a kind does in addition to `Resource::prepare`.
 pub(crate) type Strategy = fn(&mut Value, &Write<'_>);
 
-impl Resource {
-    /// Sets what the server owns and undoes what the request may not change. Call it after mutating
-    /// admission and before validation. `old` is `None` on creation, when `new` must already have
-    /// its name and UID; `subresource` is empty for the object itself; `now` is an RFC 3339 time.
-    pub fn prepare(&self, new: &mut Value, old: Option<&Value>, subresource: &str, now: &str) {
-        match old {
-            Some(old) => self.keep_stored(new, old, subresource),
-            None if self.has_subresource("status") && !self.keeps_initial_status => {
-                remove(new, "status");
-            }
-            None => {}
-        }
-        self.apply_defaults(new);
-        (self.strategy)(
-            new,
-            &Write {
-                old,
-                subresource,
-                now,
-            },
-        );
-        match old {
-            _ if !self.has_generation => {}
-            None => set(new, "metadata.generation", json!(1)),
-            Some(old) if content(old).ne(content(new)) => next_generation(new, old),
-            Some(_) => {}
-        }
-    }
-
-    fn keep_stored(&self, new: &mut Value, old: &Value, subresource: &str) {
-        for path in [
-            "metadata.creationTimestamp",
-            "metadata.generation",
-            "metadata.namespace",
-        ] {
-            copy(old, new, path);
-        }
-        if object::deleting(old) {
-            copy(old, new, "metadata.deletionTimestamp");
-        }
-        inherit(old, new, "metadata.uid");
-        inherit(old, new, "metadata.deletionGracePeriodSeconds");
-        if matches!(subresource, "status" | "approval") {
-            let fields = content(old).chain(content(new));
-            for field in fields.map(|(field, _)| field.clone()).collect::<Vec<_>>() {
-                copy(old, new, &field);
-            }
-            if !self.is_builtin() {
-                keep_metadata(old, new);
-            }
-        } else if self.has_subresource("status") {
-            copy(old, new, "status");
-        }
-    }
-}
-
 /// The fields that describe the desired state.
-fn content(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
+pub(crate) fn content(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
     const OTHERS: [&str; 4] = ["apiVersion", "kind", "metadata", "status"];
     let fields = object.as_object().into_iter().flatten();
     fields.filter(|(field, _)| !OTHERS.contains(&field.as_str()))
 }
 
 /// Keeps the stored value of a field that the request left out.
-fn inherit(old: &Value, new: &mut Value, path: &str) {
+pub(crate) fn inherit(old: &Value, new: &mut Value, path: &str) {
     if at(new, path).is_null() {
         copy(old, new, path);
     }
 }
 
-fn keep_metadata(old: &Value, new: &mut Value) {
+pub(crate) fn keep_metadata(old: &Value, new: &mut Value) {
     for field in [
         "labels",
         "annotations",
@@ -106,7 +49,7 @@ fn keep_metadata(old: &Value, new: &mut Value) {
     }
 }
 
-fn next_generation(new: &mut Value, old: &Value) {
+pub(crate) fn next_generation(new: &mut Value, old: &Value) {
     let generation = int(old, "metadata.generation").unwrap_or(0);
     set(
         new,

@@ -8,7 +8,6 @@ use serde_json::Value;
 
 use crate::names;
 use crate::quantity::Quantity;
-use crate::resources::Resource;
 
 mod address;
 pub(crate) mod annotation;
@@ -58,7 +57,8 @@ pub(crate) mod webhook;
 pub(crate) mod workload;
 
 pub(crate) use field::Rules;
-use field::check;
+pub(crate) use field::check;
+pub(crate) use metadata::metadata;
 pub(crate) use names::path_segment;
 pub use names::{dns_1035_label, dns_label, dns_subdomain, label_value, qualified_name};
 pub use security::allow_privileged;
@@ -165,42 +165,6 @@ impl Validation {
         subresources: Vec::new(),
         warnings: |_| {},
     };
-}
-
-impl Resource {
-    /// Lists what is wrong with an object that went through [`Resource::prepare`]. `old` is `None` on
-    /// creation, and `subresource` is empty for the object itself.
-    pub fn validate(
-        &self,
-        object: &Value,
-        old: Option<&Value>,
-        subresource: &str,
-    ) -> Vec<FieldError> {
-        let validation = &self.validation;
-        check(object, old, &|object| {
-            metadata::metadata(validation, object);
-            match validation
-                .subresources
-                .iter()
-                .find(|(name, _)| *name == subresource)
-            {
-                Some((_, rules)) => rules(object),
-                None if subresource == "status" => {}
-                None => (validation.rules)(object),
-            }
-        })
-    }
-
-    /// The texts of the `Warning` headers for writing a valid object.
-    pub fn warnings(&self, object: &Value, old: Option<&Value>, subresource: &str) -> Vec<String> {
-        if !subresource.is_empty() {
-            return Vec::new();
-        }
-        check(object, old, &self.validation.warnings)
-            .into_iter()
-            .map(|warning| warning.message)
-            .collect()
-    }
 }
 
 /// Lists what is wrong with a Binding.

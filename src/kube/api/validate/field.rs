@@ -23,7 +23,7 @@ struct Found {
 
 /// Runs `rules` on the whole object and returns the errors that they find. `old` is the stored object
 /// on update. Duplicate errors are dropped.
-pub(super) fn check(
+pub(crate) fn check(
     object: &Value,
     old: Option<&Value>,
     rules: &dyn Fn(&Field<'_>),

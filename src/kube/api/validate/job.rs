@@ -52,7 +52,7 @@ const LABELS: [(&str, &str); 4] = [
 ];
 
 /// Without `manualSelector` the selector is made by the server, see
-/// [`crate::strategy::job`]; what a client gave may not differ from it.
+/// `strategy::job`; what a client gave may not differ from it.
 fn generated_selector(job: &Field<'_>) {
     let spec = job.at("spec");
     if flag(spec.value, "manualSelector") || !spec.at("selector").is_set() {

@@ -12,7 +12,7 @@ use crate::object::{flag, list};
 const ANNOTATIONS: usize = 256 * 1024;
 
 /// Checks an object's metadata.
-pub(super) fn metadata(validation: &Validation, object: &Field<'_>) {
+pub(crate) fn metadata(validation: &Validation, object: &Field<'_>) {
     let meta = object.at("metadata");
     let prefix = meta.at("generateName");
     if object.old.is_some() {
