@@ -291,3 +291,13 @@ fn a_member_of_another_cluster_is_not_taken_for_corrupt() {
         seen
     });
 }
+
+/// Starting as a member would found a new, empty cluster at the proxy's address.
+#[test]
+fn the_data_directory_of_a_v2_proxy_is_refused() {
+    let site = Site::new();
+    fs::create_dir_all(site.dir.path().join("m.etcd/proxy")).unwrap();
+    let mut process = site.spawn(Whose::Ours.etcd(), "");
+    process.await_log("belongs to a v2 proxy");
+    assert_eq!(process.wait().code(), Some(1));
+}

@@ -389,8 +389,7 @@ fn arbitrary_bytes_on_both_ports() {
         post("/leases", "", b"\x08\x01"),
         (0x16..=255).collect(),
     ];
-    let runs = std::env::var("KUBEDRILL_FUZZ_RUNS").map_or(300, |runs| runs.parse().unwrap());
-    for (seed, sample) in (0..runs).zip(samples.iter().cycle()) {
+    for (seed, sample) in (0..300).zip(samples.iter().cycle()) {
         let bytes = testkit::fuzz::mutate(sample, seed);
         [victim.port, victim.site.peer]
             .map(|port| send(port, &bytes))

@@ -353,7 +353,13 @@ impl Listen {
                 )
             })?;
         }
-        if values.is_set("listen-client-urls") && !values.is_set("advertise-client-urls") {
+        // etcd doesn't ask this of a member that may turn into a proxy.
+        let may_be_proxy =
+            !values.text("discovery").is_empty() && values.text("discovery-fallback") == "proxy";
+        if !may_be_proxy
+            && values.is_set("listen-client-urls")
+            && !values.is_set("advertise-client-urls")
+        {
             return Err(
                 "--advertise-client-urls is required when --listen-client-urls is set explicitly"
                     .into(),

@@ -283,6 +283,16 @@ fn inspect_data_dir(options: &Options) -> Result<bool, ExitCode> {
         );
         return Err(ExitCode::FAILURE);
     }
+    if proxy {
+        let message =
+            "the data directory belongs to a v2 proxy, which is not supported by this server";
+        fatal(
+            "etcdmain/etcd.go:125",
+            message,
+            &[("data-dir", log::field(&dir))],
+        );
+        return Err(ExitCode::FAILURE);
+    }
     if member {
         crate::info!(
             "etcdmain/etcd.go:116", "server has been already initialized",
