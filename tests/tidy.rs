@@ -931,3 +931,43 @@ fn files_are_short() {
     }
     none(found);
 }
+
+#[test]
+fn simulated_etcd_code_keeps_to_its_seams() {
+    let simulated = [
+        "mvcc/",
+        "wal/",
+        "server/raft/",
+        "server/server",
+        "server/rpc/watch",
+    ];
+    let bypasses = [
+        "tokio::time",
+        "tokio::spawn",
+        "tokio::task",
+        "thread::spawn",
+        " fs::",
+        "std::fs",
+    ];
+    let mut found = Vec::new();
+    for name in files().iter().filter(|name| !is_for_tests(name)) {
+        if !simulated
+            .iter()
+            .any(|part| name.starts_with(&format!("src/etcd/{part}")))
+        {
+            continue;
+        }
+        for pair in shipped(&text(name)).windows(2) {
+            let ((number, line), (_, next)) = (pair[0], pair[1]);
+            if bypasses.iter().any(|word| line.contains(word)) {
+                found.push(format!("{name}:{number}: use `rt` or `vfs`"));
+            }
+            if line.contains("select!") && next.trim() != "biased;" {
+                found.push(format!(
+                    "{name}:{number}: no seed controls an unbiased `select!`"
+                ));
+            }
+        }
+    }
+    none(found);
+}

@@ -140,7 +140,10 @@ impl Store {
                 }
                 let value = value.unwrap_or_default();
                 job.hasher.add(rev, tombstone, &value, &job.keep);
-                if !job.keep.contains(rev) {
+                // A watch may start at `upto`. If the compaction was resumed after a restart, the
+                // index may no longer know the keys deleted in that revision.
+                let is_watchable = tombstone && rev.main == job.upto;
+                if !is_watchable && !job.keep.contains(rev) {
                     dead.push(key.to_vec());
                 }
                 (seen, last) = (seen + 1, rev);

@@ -88,7 +88,7 @@ impl Store {
             let _commits = self.commits.lock();
             let mut current = self.state.write();
             *self.lessor.lock() = lessor;
-            self.hub.lock().unsync_all();
+            self.hub.lock().unsync_all(current.revision);
             *self.alarms.lock() = alarms;
             *self.cluster.lock() = Cluster {
                 membership: Arc::new(membership),

@@ -20,6 +20,8 @@ mod rt;
 mod run;
 mod schema;
 pub mod server;
+#[cfg(test)]
+mod testing;
 pub mod tls;
 mod token;
 pub mod transport;

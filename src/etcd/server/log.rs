@@ -167,6 +167,10 @@ pub fn install(level: Level, outputs: &[Output]) -> io::Result<()> {
 /// Whether a line of this level would be written; saves building it.
 #[must_use]
 pub fn enabled(level: Level) -> bool {
+    #[cfg(test)]
+    if crate::testing::executor::active() {
+        return crate::testing::executor::tracing() && level as u8 >= Level::Info as u8;
+    }
     level as u8 >= LEVEL.load(Ordering::Relaxed)
 }
 
@@ -195,6 +199,10 @@ pub fn write(
     } else {
         render
     };
+    #[cfg(test)]
+    if crate::testing::executor::active() {
+        return crate::testing::executor::trace(format_args!("{message} {fields:?}"));
+    }
     let line = render(&now(), level, logger, caller, message, fields);
     let mut installed = sinks().lock();
     for sink in &mut installed.sinks {

@@ -30,8 +30,10 @@ pub(crate) struct Progress {
     pub(crate) sole_leader: AtomicBool,
     /// Term of the newest applied entry.
     pub(crate) term: AtomicU64,
-    /// When raft was ticked last, on the injected clock.
-    pub(crate) ticked: AtomicU64,
+    /// The term in which this member leads; 0 while it doesn't.
+    pub(crate) leader_term: AtomicU64,
+    /// Until when a quorum's last confirmation of this leader is recent, on the injected clock.
+    pub(crate) confirmed_until: AtomicU64,
     /// When the present leader became known, on the injected clock.
     pub(crate) elected: AtomicU64,
     /// Snapshots that are being sent; the log is not compacted meanwhile.
@@ -48,7 +50,8 @@ impl Progress {
             committed: AtomicU64::new(committed),
             sole_leader: AtomicBool::new(false),
             term: AtomicU64::new(term),
-            ticked: AtomicU64::new(0),
+            leader_term: AtomicU64::new(0),
+            confirmed_until: AtomicU64::new(0),
             elected: AtomicU64::new(0),
             snapshots_in_flight: AtomicU64::new(0),
         }
@@ -69,6 +72,10 @@ impl Progress {
     /// Whether a read of the applied state is linearizable without asking raft.
     pub(crate) fn can_read_locally(&self) -> bool {
         self.sole_leader.load(Ordering::Acquire) && self.committed() <= self.applied()
+    }
+
+    pub(crate) fn leader_term(&self) -> u64 {
+        self.leader_term.load(Ordering::Acquire)
     }
 
     pub(crate) fn term(&self) -> u64 {

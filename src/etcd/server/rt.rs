@@ -17,12 +17,23 @@ use tokio::{
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
+#[cfg(test)]
+use crate::testing::executor;
+
 /// The time that timers go by.
 pub(crate) fn now() -> Instant {
+    #[cfg(test)]
+    if executor::active() {
+        return executor::instant();
+    }
     Instant::now()
 }
 
 pub(crate) async fn sleep_until(deadline: Instant) {
+    #[cfg(test)]
+    if executor::active() {
+        return executor::sleep_until((deadline - *executor::EPOCH).as_micros() as u64).await;
+    }
     tokio::time::sleep_until(deadline.into()).await;
 }
 
@@ -50,6 +61,10 @@ pub(crate) async fn timeout<T>(
 }
 
 pub(crate) async fn yield_now() {
+    #[cfg(test)]
+    if executor::active() {
+        return executor::sleep(1).await;
+    }
     tokio::task::yield_now().await;
 }
 
@@ -57,6 +72,10 @@ pub(crate) async fn yield_now() {
 pub(crate) fn spawn(task: impl Future<Output = ()> + Send + 'static) {
     // Boxed, so that tokio's task code is compiled once.
     let task: crate::network::BoxFuture<'static, ()> = Box::pin(task);
+    #[cfg(test)]
+    if executor::active() {
+        return executor::spawn(executor::current(), task);
+    }
     tokio::spawn(task);
 }
 
@@ -64,6 +83,11 @@ pub(crate) fn spawn(task: impl Future<Output = ()> + Send + 'static) {
 pub(crate) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, JoinError> {
+    #[cfg(test)]
+    if executor::active() {
+        executor::sleep(executor::thread_delay()).await;
+        return Ok(work());
+    }
     tokio::task::spawn_blocking(work).await
 }
 
@@ -77,6 +101,10 @@ pub(crate) fn block_in_place<T>(work: impl FnOnce() -> T) -> T {
 
 /// A random number for jitter, not for secrets. The range must not be empty.
 pub(crate) fn random(range: Range<u64>) -> u64 {
+    #[cfg(test)]
+    if executor::active() {
+        return executor::random(range);
+    }
     range.start + RandomState::new().hash_one(()) % (range.end - range.start)
 }
 
@@ -99,7 +127,12 @@ impl Tasks {
 
     /// Starts a task that isn't cancelled, so it must end when the tasks that feed it do.
     pub(crate) fn spawn_to_completion(&self, task: impl Future<Output = ()> + Send + 'static) {
-        spawn(self.tracker.track_future(task));
+        let task = self.tracker.track_future(task);
+        #[cfg(test)]
+        if executor::active() {
+            return executor::spawn_thread(task);
+        }
+        spawn(task);
     }
 
     /// Runs `work` on its own thread, where it may wait for the disk. It isn't cancelled, so it must
@@ -111,6 +144,11 @@ impl Tasks {
         work: impl Future<Output = ()> + Send + 'static,
     ) -> io::Result<()> {
         let work = self.tracker.track_future(work);
+        #[cfg(test)]
+        if executor::active() {
+            executor::spawn_thread(work);
+            return Ok(());
+        }
         let runtime = Handle::current();
         let thread = std::thread::Builder::new().name(name.into());
         thread.spawn(move || {

@@ -72,6 +72,17 @@ impl Wal {
 
     /// [`Wal::create`] with options.
     pub fn create_with(dir: &Path, metadata: Bytes, options: Options) -> Result<Self> {
+        Self::create_with_entries(dir, metadata, options, &HardState::default(), &[])
+    }
+
+    /// [`Wal::create_with`] and the first [`Wal::save`] as one atomic step.
+    pub fn create_with_entries(
+        dir: &Path,
+        metadata: Bytes,
+        options: Options,
+        state: &HardState,
+        entries: &[Entry],
+    ) -> Result<Self> {
         if read::exists(dir) {
             return Err(Error::Exists);
         }
@@ -102,7 +113,9 @@ impl Wal {
         };
         wal.push(CRC, None);
         wal.push(METADATA, Some(metadata));
-        wal.save_snapshot(&Snapshot::default())?;
+        wal.push(SNAPSHOT, Some(Snapshot::default().encode_to_vec().into()));
+        wal.append(state, entries);
+        wal.sync()?;
 
         if fs().exists(dir) {
             fs().remove_dir_all(dir).map_err(Error::io("remove", dir))?;
@@ -139,7 +152,7 @@ impl Wal {
         let mut decoder = Decoder::new(dir, wanted)?;
         let (contents, outcome) = read::read(&mut decoder, from);
         outcome?;
-        let wal = Self {
+        let mut wal = Self {
             dir: dir.to_owned(),
             options,
             metadata: contents.metadata.clone(),
@@ -155,6 +168,11 @@ impl Wal {
         // half overwritten and look like damage.
         let (segment, file) = wal.tail();
         files::zero_to_end(file, &dir.join(segment.file_name()), wal.offset)?;
+        // If the last writer was killed, what was just read may be in the page cache only.
+        wal.sync()?;
+        if options.sync {
+            files::sync_dir(dir)?;
+        }
         Ok((wal, contents))
     }
 

@@ -46,6 +46,8 @@ pub(crate) struct Decoder {
     pub(crate) offset: u64,
     /// Index of the last entry or snapshot record seen, kept by [`read`].
     pub(crate) last_index: u64,
+    /// Whether the entry at the starting snapshot's index has another term, kept by [`read`].
+    diverged: bool,
 }
 
 struct Open {
@@ -64,6 +66,7 @@ impl Decoder {
             crc: 0,
             offset: 0,
             last_index: 0,
+            diverged: false,
         };
         decoder.next_segment()?;
         Ok(decoder)
@@ -267,6 +270,10 @@ fn take(
                 }
                 contents.entries.truncate(keep);
                 contents.entries.push(entry);
+            } else {
+                // It overwrites all later entries.
+                contents.entries.clear();
+                decoder.diverged = entry.index == from.index && entry.term != from.term;
             }
         }
         STATE => contents.hard_state = decoder.decode("a damaged hard state", record)?,
@@ -285,6 +292,10 @@ fn take(
                     return Err(Error::SnapshotMismatch);
                 }
                 *matched = true;
+                // A leader's snapshot replaces a log that disagrees with it, to the end.
+                if std::mem::take(&mut decoder.diverged) {
+                    contents.entries.clear();
+                }
             }
             decoder.last_index = decoder.last_index.max(snapshot.index);
         }

@@ -299,3 +299,36 @@ fn watches_of_the_same_keys_share_one_encoding() {
         );
     }
 }
+
+#[test]
+fn a_resumed_compaction_keeps_the_deletions_of_its_revision() {
+    let bench = Bench::with(Config {
+        compaction_batch: 1,
+        ..Config::default()
+    });
+    bench.put("a", "0");
+    bench.delete("a", "");
+    bench.compact(3).unwrap();
+    // The index, then the put.
+    assert!(bench.store.compact_step().unwrap() && bench.store.compact_step().unwrap());
+    let bench = bench.reopen();
+    while bench.store.compact_step().unwrap() {}
+    let (stream, _) = stream(&bench);
+    stream.create(&watch("a", "", 3)).unwrap();
+    assert_eq!(drain(&stream), ["0@3 a-:3"]);
+}
+
+#[test]
+fn a_snapshot_does_not_cancel_an_idle_watch() {
+    let (source, bench) = (Bench::new(), Bench::new());
+    let (stream, _) = stream(&bench);
+    stream.create(&watch("idle", "", 0)).unwrap();
+    for member in [&source, &bench] {
+        member.put("a", "0");
+        member.put("a", "1");
+        member.compact_all(3);
+    }
+    let db = source.store.db.read().clone();
+    bench.store.restore_from(db).unwrap();
+    assert!(drain(&stream).is_empty());
+}

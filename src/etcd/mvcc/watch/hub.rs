@@ -48,6 +48,12 @@ impl Watch {
         self.keys.contains(key)
     }
 
+    /// Whether `revision` may be reported as its progress. A client that came from a member further
+    /// ahead would otherwise resume too early, and get events twice.
+    fn is_at(&self, revision: i64) -> bool {
+        self.synced && self.next <= revision + 1
+    }
+
     fn passes(&self, event: &Event) -> bool {
         match event.r#type() {
             EventType::Put => !self.no_put,
@@ -259,12 +265,13 @@ impl Hub {
     }
 
     /// Marks all watches as unsynced after the state has been replaced.
-    pub(crate) fn unsync_all(&mut self) {
+    pub(crate) fn unsync_all(&mut self, revision: i64) {
         let synced: Vec<(Number, i64)> = self
             .watches
             .iter()
             .filter(|(_, watch)| watch.synced)
-            .map(|(number, watch)| (*number, watch.next))
+            // A synced watch has seen `revision`, even if it had no events.
+            .map(|(number, watch)| (*number, watch.next.max(revision + 1)))
             .collect();
         for (number, next) in synced {
             self.lag(number, next);
@@ -349,7 +356,10 @@ impl Hub {
     pub(crate) fn progress(&mut self, stream: u64, id: i64, revision: i64) {
         let number = self.streams.get(&stream).and_then(|s| s.watches.get(&id));
         if let Some(number) = number.copied()
-            && self.watches.get(&number).is_some_and(|watch| watch.synced)
+            && self
+                .watches
+                .get(&number)
+                .is_some_and(|watch| watch.is_at(revision))
         {
             self.push(number, SharedEvents::default(), revision, 0);
         }
@@ -359,7 +369,11 @@ impl Hub {
         let Some(stream) = self.streams.get_mut(&stream) else {
             return false;
         };
-        if stream.lagging > 0 {
+        if !stream
+            .watches
+            .values()
+            .all(|number| self.watches[number].is_at(revision))
+        {
             return false;
         }
         if stream.watches.is_empty() {

@@ -116,6 +116,10 @@ impl Batch {
         let Some(number) = self.number.take() else {
             return Ok(());
         };
+        #[cfg(test)]
+        if crate::testing::Bug::AcknowledgeBeforeSync.is_planted() {
+            let _ = done.send(Done::Persisted(number));
+        }
         let must_sync = std::mem::take(&mut self.must_sync);
         if must_sync {
             timed(&measures().wal_fsync, || wal.settle(true))?;

@@ -4,6 +4,8 @@
 //! transport. A leader sends appends in parallel with its own disk write (raft thesis, 10.2.1); a
 //! follower only responds once the data is durable.
 
+mod elections;
+mod proposals;
 mod retention;
 
 use std::{collections::VecDeque, sync::atomic::Ordering, time::Duration};
@@ -125,74 +127,12 @@ impl Driver {
     }
 
     fn tick(&mut self) {
-        self.outlets
-            .progress
-            .ticked
-            .store(self.outlets.clock.monotonic(), Ordering::Relaxed);
-        // A follower whose disk is behind must not stand for election: raft relies on
-        // a candidate's log being on the disk.
-        if self.in_flight.is_empty() || self.node.raft.state == StateRole::Leader {
+        if self.may_campaign() || self.node.raft.state == StateRole::Leader {
             self.randomize_election_timeout();
             self.node.tick();
         }
         self.handover_ticks = self.handover_ticks.saturating_sub(1);
         self.retry();
-    }
-
-    /// Overrides the timeout that raft draws from a generator that can't be seeded.
-    fn randomize_election_timeout(&mut self) {
-        let turn = self.election_turn_ticks();
-        let raft = &mut self.node.raft;
-        if raft.election_elapsed == 0 {
-            self.election_jitter_ticks = rt::random(0..raft.election_timeout() as u64) as usize;
-        }
-        let jitter = turn.unwrap_or(self.election_jitter_ticks);
-        raft.set_randomized_election_timeout(raft.election_timeout() + jitter);
-    }
-
-    /// In a new cluster, or when the connection to the leader is lost, an election is all but
-    /// certain. Voters then campaign in the order of their IDs, right after the timeout, instead of
-    /// at a random time up to twice as late. If that fails, the next attempt is random again.
-    fn election_turn_ticks(&self) -> Option<usize> {
-        let raft = &self.node.raft;
-        let expected = raft.state == StateRole::Follower
-            && match raft.leader_id {
-                0 => raft.term <= 1,
-                leader => self.outlets.transport.active_since(leader).is_none(),
-            };
-        let voters = raft.prs().conf().voters().ids();
-        let ahead = voters
-            .iter()
-            .filter(|id| *id < raft.id && *id != raft.leader_id);
-        // The first waits one tick, since the others don't vote until their own timeouts are over.
-        Some(1 + ahead.count()).filter(|ticks| expected && *ticks < raft.election_timeout())
-    }
-
-    /// Whether other members' proposals are queued when raft can't take them.
-    fn keeps_forwarded(&self) -> bool {
-        self.node.raft.state == StateRole::Leader || self.handover_ticks > 0
-    }
-
-    /// Retries the queued proposals that still have a waiter.
-    fn retry(&mut self) {
-        if self.waiting.is_empty() {
-            return;
-        }
-        let keeps_forwarded = self.keeps_forwarded();
-        let waiters = &self.outlets.waiters;
-        let wanted = |id: u64| {
-            if id == FORWARDED {
-                keeps_forwarded
-            } else {
-                waiters.has(id)
-            }
-        };
-        let batch = self
-            .waiting
-            .drain(..)
-            .filter(|(id, _)| wanted(*id))
-            .collect();
-        self.propose(batch);
     }
 
     fn handle(&mut self, event: Event, batch: &mut Vec<(u64, lib::Entry)>) {
@@ -204,11 +144,21 @@ impl Driver {
                 };
                 self.gather(id, entry, batch);
             }
+            Event::ProposeAsLeader { id, data, term } => {
+                let leads =
+                    self.node.raft.state == StateRole::Leader && self.node.raft.term == term;
+                if !leads || self.node.propose(Vec::new(), data.into()).is_err() {
+                    self.outlets
+                        .waiters
+                        .tell(id, Outcome::Dropped(EtcdError::NotLeader));
+                }
+            }
             Event::ProposeChange { id, change } => {
                 let entry = convert::change_proposal(change.encode_to_vec().into());
                 self.gather(id, entry, batch);
             }
             Event::Step(message) => self.step(*message),
+            Event::ReadIndex { .. } if self.is_removed_leader() => {}
             Event::ReadIndex { context } => {
                 self.node.read_index(context.to_be_bytes().to_vec());
             }
@@ -231,56 +181,6 @@ impl Driver {
         }
     }
 
-    fn gather(&mut self, id: u64, entry: lib::Entry, batch: &mut Vec<(u64, lib::Entry)>) {
-        batch.push((id, entry));
-        let size: usize = batch
-            .iter()
-            .map(|(_, entry)| convert::data_of(entry).len())
-            .sum();
-        if size >= MAX_PROPOSED {
-            self.propose(std::mem::take(batch));
-        }
-    }
-
-    /// Proposes a batch of entries. They are queued if raft would drop them because there is no
-    /// leader or a leadership transfer is in progress. A configuration change is also queued until
-    /// the previous one is applied, since raft would silently replace it with an empty entry.
-    fn propose(&mut self, batch: Vec<(u64, lib::Entry)>) {
-        let raft = &self.node.raft;
-        let mut blocked = raft.state == StateRole::Leader && raft.has_pending_conf();
-        let (later, batch): (Vec<_>, Vec<_>) = batch.into_iter().partition(|(_, entry)| {
-            let is_change = entry.get_entry_type() == lib::EntryType::EntryConfChange;
-            is_change && std::mem::replace(&mut blocked, true)
-        });
-        self.waiting.extend(later);
-        if batch.is_empty() {
-            return;
-        }
-        // Raft would drop it, and log that on every retry.
-        if raft.leader_id == 0 {
-            self.waiting.extend(batch);
-            return;
-        }
-        let mut message = lib::Message::default();
-        message.set_msg_type(lib::MessageType::MsgPropose);
-        message.from = self.node.raft.id;
-        message.entries = batch
-            .iter()
-            .map(|(_, entry)| entry.clone())
-            .collect::<Vec<_>>()
-            .into();
-        match self.node.raft.step(message) {
-            Ok(()) => {}
-            Err(raft::Error::ProposalDropped) => self.waiting.extend(batch),
-            Err(error) => {
-                for (id, _) in batch {
-                    let error = EtcdError::Storage(error.to_string());
-                    self.outlets.waiters.tell(id, Outcome::Dropped(error));
-                }
-            }
-        }
-    }
-
     fn step(&mut self, message: pb::Message) {
         let from = message.from;
         let Some(message) = convert::message_in(message) else {
@@ -295,6 +195,9 @@ impl Driver {
             let entries = message.entries.into_iter();
             return self.propose(entries.map(|entry| (FORWARDED, entry)).collect());
         }
+        if self.must_ignore(message.msg_type) {
+            return;
+        }
         // This member has lost entries that it had acknowledged, which would make raft panic.
         let (last, raft) = (self.node.raft.raft_log.last_index(), &self.node.raft);
         if message.msg_type == lib::MessageType::MsgHeartbeat
@@ -303,6 +206,13 @@ impl Driver {
         {
             self.broken = Some(EtcdError::log_lost(message.commit, last));
             return;
+        }
+        #[cfg(test)]
+        if crate::testing::Bug::SkipTermCheck.is_planted()
+            && message.msg_type == lib::MessageType::MsgAppend
+        {
+            let term = message.term.max(raft.term);
+            return drop(self.node.step(lib::Message { term, ..message }));
         }
         let is_reply = message.msg_type == lib::MessageType::MsgAppendResponse;
         // A message that raft has no use for, such as a reply from a removed member.
@@ -324,9 +234,13 @@ impl Driver {
                 self.node.advance_apply_to(index);
                 self.retry();
             }
-            Done::Change { change, reply } => {
+            Done::Change {
+                index,
+                change,
+                reply,
+            } => {
                 // The apply task waits for the response.
-                let _ = reply.send(self.apply_change(&change));
+                let _ = reply.send(self.apply_change(index, &change));
             }
             Done::SnapshotSaved(metadata) => {
                 let conf_state = convert::conf_state_in(metadata.conf_state);
@@ -341,8 +255,22 @@ impl Driver {
         Ok(())
     }
 
-    fn apply_change(&mut self, change: &pb::ConfChange) -> Result<pb::ConfState, String> {
-        let state = match convert::conf_change_in(change) {
+    fn apply_change(
+        &mut self,
+        index: u64,
+        change: &pb::ConfChange,
+    ) -> Result<pb::ConfState, String> {
+        #[cfg(test)]
+        if crate::testing::Bug::SkipConfChange.is_planted()
+            && change.r#type() == pb::ConfChangeType::ConfChangeRemoveNode
+        {
+            return Ok(convert::conf_state_out(
+                self.node.raft.prs().conf().to_conf_state(),
+            ));
+        }
+        // Raft may be ahead of the apply task, with a snapshot that includes this change and later ones.
+        let superseded = index < self.node.raft.raft_log.first_index();
+        let state = match convert::conf_change_in(change).filter(|_| !superseded) {
             Some(change) => self
                 .node
                 .apply_conf_change(&change)
@@ -367,7 +295,9 @@ impl Driver {
             }
             self.send(write.messages);
         }
-        self.node.on_persist_ready(number);
+        if !self.is_removed_leader() {
+            self.node.on_persist_ready(number);
+        }
     }
 
     /// Processes raft's `Ready` state.
@@ -377,32 +307,13 @@ impl Driver {
         }
         self.maybe_campaign();
         while self.node.has_ready() {
-            self.step_ready()?;
+            self.step_ready();
             self.maybe_campaign();
         }
         Ok(())
     }
 
-    fn maybe_campaign(&mut self) {
-        let raft = &self.node.raft;
-        let Some(after) = self.campaign_after else {
-            return;
-        };
-        if raft.raft_log.applied < after || !self.in_flight.is_empty() {
-            return;
-        }
-        let voters: Vec<_> = raft.prs().conf().voters().ids().iter().collect();
-        if voters.is_empty() {
-            return;
-        }
-        self.campaign_after = None;
-        if voters == [raft.id] && raft.leader_id == 0 {
-            // It can only vote for itself; a refusal shows as no leader.
-            let _ = self.node.campaign();
-        }
-    }
-
-    fn step_ready(&mut self) -> Result<(), EtcdError> {
+    fn step_ready(&mut self) {
         let mut ready = self.node.ready();
         // Publish the commit index before telling peers. A peer that has applied an entry and then
         // queries this member must find it waiting for that entry, even if our disk is slower.
@@ -440,7 +351,7 @@ impl Driver {
         let messages = ready.take_persisted_messages();
         let must_sync = ready.must_sync();
         self.node.advance_append_async(ready);
-        self.write(write, must_sync, messages)?;
+        self.write(write, must_sync, messages);
         if !committed.is_empty() {
             self.to_apply(ApplyJob::Entries(committed));
         }
@@ -448,35 +359,33 @@ impl Driver {
         if new_state.is_some_and(|(lead, _)| lead != 0) {
             self.retry();
         }
-        Ok(())
     }
 
-    fn write(
-        &mut self,
-        write: Write,
-        must_sync: bool,
-        messages: Vec<lib::Message>,
-    ) -> Result<(), EtcdError> {
+    fn write(&mut self, write: Write, must_sync: bool, messages: Vec<lib::Message>) {
         let number = write.number;
         if !must_sync && self.in_flight.is_empty() {
             if write.hard_state.is_some() {
                 *self.outlets.deferred.lock() = write.hard_state;
             }
             self.send(messages);
-            self.node.on_persist_ready(number);
-            return Ok(());
+            if !self.is_removed_leader() {
+                self.node.on_persist_ready(number);
+            }
+            return;
         }
         self.in_flight.push_back(InFlight {
             number,
             messages,
             snapshot: write.snapshot.clone(),
         });
-        let gone = |_| EtcdError::Storage("the log can't be written: its thread has ended".into());
-        self.outlets.disk.send(Job::Write(write)).map_err(gone)
+        // If the thread has exited, it has reported why, and this loop will stop too.
+        let _ = self.outlets.disk.send(Job::Write(write));
     }
 
     fn new_state(&mut self, lead: u64, leads: bool) {
         let progress = &self.outlets.progress;
+        let term = if leads { self.node.raft.term } else { 0 };
+        progress.leader_term.store(term, Ordering::Release);
         if !leads {
             self.outlets.store.lease_demote();
         }

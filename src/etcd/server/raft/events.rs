@@ -23,6 +23,12 @@ pub(crate) enum Event {
         id: u64,
         data: Bytes,
     },
+    /// A decision of the leader of `term`. It is dropped instead of being queued or forwarded.
+    ProposeAsLeader {
+        id: u64,
+        data: Bytes,
+        term: u64,
+    },
     ProposeChange {
         id: u64,
         change: pb::ConfChange,
@@ -58,6 +64,7 @@ pub(crate) enum Done {
     Applied(u64),
     /// Apply a configuration change to raft and return the resulting configuration.
     Change {
+        index: u64,
         change: pb::ConfChange,
         reply: oneshot::Sender<Result<pb::ConfState, String>>,
     },

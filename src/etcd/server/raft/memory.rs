@@ -86,6 +86,11 @@ impl MemoryLog {
             return;
         };
         let keep = (first.index - inner.first()) as usize;
+        #[cfg(test)]
+        if crate::testing::Bug::TruncateWrongSuffix.is_planted() && keep < inner.entries.len() {
+            inner.entries.truncate(keep + 1);
+            return inner.entries.extend(entries[skip + 1..].iter().cloned());
+        }
         inner.entries.truncate(keep);
         inner.entries.extend(entries[skip..].iter().cloned());
     }

@@ -89,7 +89,7 @@ impl Context {
         let config = server.config();
         let request_limit = config.max_request_bytes.saturating_add(GRPC_OVERHEAD);
         let election = Duration::from_millis(config.election_ms);
-        tokio::spawn(look_after_leader(
+        crate::rt::spawn(look_after_leader(
             server.clone(),
             Arc::clone(&leader_losses),
             election,
@@ -201,8 +201,9 @@ async fn look_after_leader(
     let mut missing = 0;
     loop {
         tokio::select! {
+            biased;
             () = stopping.cancelled() => return,
-            () = tokio::time::sleep(election) => {}
+            () = crate::rt::sleep(election) => {}
         }
         missing = if server.leader() == 0 { missing + 1 } else { 0 };
         if missing >= MAX_NO_LEADER {

@@ -232,6 +232,10 @@ impl Session {
     fn take(&mut self) -> Result<(), Status> {
         let taken = self.watches.take_shared(TAKE);
         self.taken = taken.map_err(|error| status(&error.into()))?.into();
+        #[cfg(test)]
+        if crate::testing::Bug::ReorderEvents.is_planted() {
+            self.taken.make_contiguous().reverse();
+        }
         measures().events_pending.add(self.pending_events());
         if !self.taken.is_empty() {
             // There may be more.

@@ -128,10 +128,14 @@ impl Applier {
                 .first_commits
                 .send_modify(|count| *count += 1);
             // The previous term is fully applied, so this leader can take over lease expiry.
-            if self.server.is_leader() {
+            if self.server.0.progress.leader_term() == term {
                 let now = self.server.0.clock.monotonic();
                 self.store()
                     .lease_promote(now, self.server.0.config.election_ms);
+                #[cfg(test)]
+                if crate::testing::Bug::DropLeases.is_planted() {
+                    self.store().lease_promote(0, 0);
+                }
             }
             return Ok(());
         }
@@ -249,6 +253,7 @@ impl Applier {
         }
         let (reply, answer) = oneshot::channel();
         let asked = Done::Change {
+            index,
             change: change.clone(),
             reply,
         };

@@ -102,14 +102,15 @@ impl Server {
     pub(crate) async fn expire_leases(self) {
         loop {
             rt::sleep(LEASE_INTERVAL).await;
-            if !self.0.store.lease_is_primary() || !self.is_leader() {
+            let term = self.0.progress.leader_term();
+            if term == 0 || !self.0.store.lease_is_primary() {
                 continue;
             }
             let now = self.0.clock.monotonic();
             let expired = self.0.store.lease_expired(now, LEASES_PER_ROUND);
             if !expired.is_empty() && self.ensure_leadership().await {
                 measures().leases_expired.add(expired.len() as u64);
-                self.revoke(expired).await;
+                self.revoke(expired, term).await;
             }
             if self.0.config.lease_checkpoint {
                 let due = self.0.store.lease_checkpoints(now, CHECKPOINTS_AT_ONCE);
@@ -120,14 +121,19 @@ impl Server {
         }
     }
 
-    async fn revoke(&self, expired: Vec<i64>) {
+    /// Revokes leases that expired in `term`. A later leader may already have renewed them.
+    async fn revoke(&self, expired: Vec<i64>, term: u64) {
         for some in expired.chunks(LEASES_AT_ONCE) {
             let mut revoking = Vec::new();
             for &id in some {
                 let server = self.clone();
                 revoking.push(async move {
+                    let request = pb::InternalRaftRequest {
+                        lease_revoke: Some(pb::LeaseRevokeRequest { id }),
+                        ..Default::default()
+                    };
                     let revoked = server
-                        .lease_revoke(&Caller::member(), pb::LeaseRevokeRequest { id })
+                        .submit(&Caller::member(), 0, Box::new(request), Some(term))
                         .await;
                     if let Err(error) = revoked {
                         crate::warn!("etcdserver/server.go:1201", "failed to revoke lease",

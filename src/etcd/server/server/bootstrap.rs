@@ -158,6 +158,18 @@ fn make_dir(path: &Path) -> std::io::Result<()> {
     fs().remove_file(&probe)
 }
 
+/// Makes the names of these files and directories durable.
+fn sync_names(paths: &[&Path]) -> Result<(), EtcdError> {
+    paths.iter().try_for_each(|path| {
+        fs().sync_parent(path).map_err(|error| {
+            start_error(format!(
+                "cannot sync the directory of {}: {error}",
+                path.display()
+            ))
+        })
+    })
+}
+
 fn storage(error: wal::Error) -> EtcdError {
     EtcdError::Storage(error.to_string())
 }
@@ -199,6 +211,12 @@ fn fresh(
     remotes: Vec<Member>,
 ) -> Result<Boot, EtcdError> {
     let backend = Backend::open(config, paths)?;
+    if !config.unsafe_no_fsync {
+        // The log is only as durable as the names that lead to it. The data directory's parent may not
+        // be readable.
+        let _ = fs().sync_parent(&config.data_dir);
+        sync_names(&[&paths.member, &paths.db])?;
+    }
     // A restored database, or one that lost its log, already lists members. Clear them, so that the
     // new log's configuration changes reach raft.
     backend.store.set_membership(mvcc::Membership::default());
@@ -206,9 +224,6 @@ fn fresh(
         node_id: identity.member_id,
         cluster_id: identity.cluster_id,
     };
-    let options = wal_options(config);
-    let mut wal =
-        Wal::create_with(&paths.wal, metadata.encode_to_vec().into(), options).map_err(storage)?;
     crate::info!("etcdserver/raft.go:505", "starting local member",
         "local-member-id" => format!("{:x}", identity.member_id),
         "cluster-id" => format!("{:x}", identity.cluster_id));
@@ -240,7 +255,9 @@ fn fresh(
             commit,
         },
     };
-    wal.save(&hard_state, &entries).map_err(storage)?;
+    let (metadata, options) = (metadata.encode_to_vec().into(), wal_options(config));
+    let wal = Wal::create_with_entries(&paths.wal, metadata, options, &hard_state, &entries)
+        .map_err(storage)?;
     Ok(Boot {
         identity,
         backend,

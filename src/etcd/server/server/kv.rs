@@ -190,6 +190,10 @@ impl Server {
         if self.0.progress.can_read_locally() {
             return Ok(());
         }
+        #[cfg(test)]
+        if crate::testing::Bug::ReadWithoutIndex.is_planted() && self.is_leader() {
+            return Ok(());
+        }
         let (sender, receiver) = tokio::sync::oneshot::channel();
         self.0.reads.send(sender).map_err(|_| EtcdError::Stopped)?;
         tokio::select! {
@@ -218,7 +222,12 @@ impl Server {
         caller: &Caller,
         request: InternalRaftRequest,
     ) -> impl Future<Output = Result<Response, EtcdError>> {
-        self.submit(caller, mvcc::request_cost(&request), Box::new(request))
+        self.submit(
+            caller,
+            mvcc::request_cost(&request),
+            Box::new(request),
+            None,
+        )
     }
 
     /// Proposes a NOSPACE alarm for this member.
@@ -238,15 +247,17 @@ impl Server {
         caller: &Caller,
         request: InternalRaftRequest,
     ) -> impl Future<Output = Result<Response, EtcdError>> {
-        self.submit(caller, 0, Box::new(request))
+        self.submit(caller, 0, Box::new(request), None)
     }
 
-    /// The request is boxed because it is large, and every enclosing future would hold a copy.
-    async fn submit(
+    /// The request is boxed because it is large, and every enclosing future would hold a copy. With
+    /// `leader_term`, it fails unless this member still leads in that term.
+    pub(super) async fn submit(
         &self,
         caller: &Caller,
         cost_bytes: u64,
         mut request: Box<InternalRaftRequest>,
+        leader_term: Option<u64>,
     ) -> Result<Response, EtcdError> {
         if !self.0.store.within_quota(cost_bytes) {
             rt::spawn(self.clone().raise_nospace());
@@ -272,7 +283,11 @@ impl Server {
             return Err(EtcdError::RequestTooLarge);
         }
         let waiter = self.0.waiters.register(id);
-        match self.wait_for(waiter, Event::Propose { id, data }).await? {
+        let event = match leader_term {
+            Some(term) => Event::ProposeAsLeader { id, data, term },
+            None => Event::Propose { id, data },
+        };
+        match self.wait_for(waiter, event).await? {
             Outcome::Applied(result) => Ok(result?),
             Outcome::Dropped(error) => Err(error),
             Outcome::Changed(_) => Err(EtcdError::Stopped),

@@ -1,6 +1,9 @@
 //! Leases. Grants and revocations go through the log; renewals only to the leader.
 
-use std::time::{Duration, Instant};
+use std::{
+    sync::atomic::Ordering,
+    time::{Duration, Instant},
+};
 
 use mvcc::{Renewed, Response};
 use wire::etcdserverpb::{self as pb, InternalRaftRequest};
@@ -85,7 +88,12 @@ impl Server {
 
     /// Renews a lease as the leader (the peer request `/leases`).
     pub async fn lease_renew_local(&self, id: i64) -> Result<i64, EtcdError> {
-        if !self.ensure_leadership().await {
+        let leads = match self.0.store.lease_exists(id) {
+            true => self.ensure_leadership().await,
+            // A successor may have granted it a moment ago.
+            false => self.is_leader() && self.confirm_leadership().await,
+        };
+        if !leads {
             return Err(mvcc::Error::NotPrimary.into());
         }
         self.wait_applied().await?;
@@ -225,19 +233,28 @@ impl Server {
         }
     }
 
-    /// Confirms that this member is still the leader, by recent ticks or by asking a quorum.
+    /// Whether a quorum has confirmed this leader within three heartbeats, asking it if necessary.
+    /// That is recent enough to renew a lease, because a successor extends all leases by an election
+    /// timeout.
     pub(crate) async fn ensure_leadership(&self) -> bool {
-        let ticked = self
-            .0
-            .progress
-            .ticked
-            .load(std::sync::atomic::Ordering::Relaxed);
-        let threshold = 3 * self.0.config.heartbeat_ms;
-        if ticked + threshold > self.0.clock.monotonic() {
-            return true;
+        let until = self.0.progress.confirmed_until.load(Ordering::Relaxed);
+        self.is_leader() && (self.0.clock.monotonic() < until || self.confirm_leadership().await)
+    }
+
+    async fn confirm_leadership(&self) -> bool {
+        let until = self.0.clock.monotonic() + 3 * self.0.config.heartbeat_ms;
+        let read = Box::pin(rt::timeout(
+            self.request_timeout(),
+            self.linearizable_read_notify(),
+        ));
+        let confirmed = matches!(read.await, Ok(Ok(()))) && self.is_leader();
+        if confirmed {
+            self.0
+                .progress
+                .confirmed_until
+                .fetch_max(until, Ordering::Relaxed);
         }
-        let read = rt::timeout(self.request_timeout(), self.linearizable_read_notify());
-        matches!(read.await, Ok(Ok(()))) && self.is_leader()
+        confirmed
     }
 
     /// Waits for a known leader and returns its peer URLs.

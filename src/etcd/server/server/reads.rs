@@ -66,11 +66,15 @@ impl Reads {
 
     /// The leader's commit index, confirmed by a quorum after this was called.
     async fn current_index(&mut self) -> Result<u64, EtcdError> {
-        let id = self.ids.next();
+        let mut sent = Vec::new();
         let mut leaders = self.progress.leaders.subscribe();
         let mut first_commits = self.progress.first_commits.subscribe();
         let deadline = rt::now() + self.timeout;
         loop {
+            // A retry needs its own ID. Otherwise a late heartbeat response to the first attempt would
+            // confirm it, and with it every read that the leader has queued since.
+            let id = self.ids.next();
+            sent.push(id);
             self.inbox
                 .send(Event::ReadIndex { context: id })
                 .await
@@ -80,7 +84,7 @@ impl Reads {
                 tokio::select! {
                     biased;
                     answer = self.answers.recv() => match answer {
-                        Some((context, index)) if context == id => return Ok(index),
+                        Some((context, index)) if sent.contains(&context) => return Ok(index),
                         // A response to an abandoned request.
                         Some(_) => {}
                         None => return Err(EtcdError::Stopped),

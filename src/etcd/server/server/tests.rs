@@ -3,6 +3,7 @@ mod crossing;
 mod fast_paths;
 mod network;
 mod process;
+mod sim;
 
 use std::{path::Path, sync::Arc, time::Duration};
 

@@ -64,6 +64,10 @@ impl Backend {
         }
         let db = bolt::Db::open(&paths.db, options.clone())
             .map_err(|error| unusable(&paths.db, &error))?;
+        if options.sync {
+            // If the last commit is only in the page cache, the pages it freed can't be reused yet.
+            db.sync().map_err(|error| unusable(&paths.db, &error))?;
+        }
         crate::info!("etcdserver/backend.go:81", "opened backend db",
             "path" => paths.db.display().to_string(), "took" => go::duration(begun.elapsed()));
         let ticks = config.election_ms / config.heartbeat_ms.max(1);

@@ -35,6 +35,12 @@ pub(super) fn restart(
         Err(error) => return Err(storage(error)),
     };
     let backend = Backend::recover(config, paths, &snapshotter, snapshot.as_ref())?;
+    if !config.unsafe_no_fsync {
+        // The last process may have been killed between a rename and its sync.
+        super::sync_names(&[&paths.db])?;
+        // The parent of `--wal-dir` may not be readable.
+        let _ = vfs::fs().sync_parent(&paths.wal);
+    }
 
     let from = snapshot
         .as_ref()
@@ -57,6 +63,23 @@ pub(super) fn restart(
     };
     let mut hard_state = contents.hard_state;
     let mut entries = contents.entries;
+    #[cfg(test)]
+    if crate::testing::Bug::LoseHardState.is_planted() {
+        hard_state.term = entries.last().map_or(from.term, |entry| entry.term);
+        hard_state.vote = 0;
+    }
+    #[cfg(test)]
+    if crate::testing::Bug::TrustTornRecord.is_planted() && repaired {
+        let next = from.index + entries.len() as u64 + 1;
+        let torn = Vec::from_iter(crate::testing::bugs::torn_entry(&paths.wal, next));
+        wal.save(&hard_state, &torn).map_err(storage)?;
+        entries.extend(torn);
+    }
+    #[cfg(test)]
+    if crate::testing::Bug::ApplyTwice.is_planted() {
+        let (index, term) = backend.store.durable_index();
+        backend.store.set_position(index.saturating_sub(1), term);
+    }
     if config.force_new_cluster {
         force_alone(
             &mut wal,
