@@ -16,7 +16,7 @@ use toml::{Table, Value};
 /// `base/net` and `base/testkit`.
 const ARROWS: &[(&str, &[&str])] = &[
     ("base/go", &[]),
-    ("base/line", &[]),
+    ("base/etcd_line", &[]),
     ("base/net", &["base/go"]),
     ("base/testkit", &[]),
     ("etcd/vfs", &[]),
@@ -25,13 +25,13 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("etcd/wal", &["etcd/vfs", "etcd/wire"]),
     (
         "etcd/mvcc",
-        &["base/line", "etcd/bolt", "etcd/vfs", "etcd/wire"],
+        &["base/etcd_line", "etcd/bolt", "etcd/vfs", "etcd/wire"],
     ),
     (
         "etcd/server",
         &[
             "base/go",
-            "base/line",
+            "base/etcd_line",
             "base/net",
             "etcd/bolt",
             "etcd/mvcc",
@@ -44,7 +44,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         "etcd/ctl",
         &[
             "base/go",
-            "base/line",
+            "base/etcd_line",
             "base/net",
             "etcd/bolt",
             "etcd/mvcc",
@@ -97,13 +97,13 @@ const ARROWS: &[(&str, &[&str])] = &[
             "kube/component",
         ],
     ),
-    ("node/depot", &["base/line"]),
+    ("node/depot", &["base/etcd_line"]),
     ("node/sandbox", &[]),
     (
         "node/kubelet",
         &[
             "base/go",
-            "base/line",
+            "base/etcd_line",
             "base/net",
             "kube/api",
             "kube/client",
@@ -115,7 +115,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         "lab/format",
         &[
             "base/go",
-            "base/line",
+            "base/etcd_line",
             "etcd/bolt",
             "etcd/wal",
             "kube/api",

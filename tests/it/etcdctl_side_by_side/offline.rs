@@ -405,22 +405,24 @@ fn storage_versions_go_up_and_down() {
     let (status, said) = migrate(&["--target-version", "3.5"]);
     assert_eq!(status, Some(0), "{said}");
     assert_eq!(hash(), before);
-    for (words, expected) in [
-        (&["--target-version", "3.7"][..], "is not supported"),
+    for (words, code, expected) in [
+        (&["--target-version", "3.7"][..], 1, "is not supported"),
         (
             &["--target-version", "4.0"],
+            1,
             "changing major storage version",
         ),
-        (&["--target-version", "3.4"], "Minimal \"3.5\""),
-        (&["--target-version", "3"], "expected \"X.Y\""),
+        (&["--target-version", "3.4"], 128, "Minimal \"3.5\""),
+        (&["--target-version", "3"], 128, "expected \"X.Y\""),
         (
             &["--target-version", "a.b"],
+            128,
             "failed to parse target version",
         ),
-        (&[], "required flag(s) \"target-version\" not set"),
+        (&[], 1, "required flag(s) \"target-version\" not set"),
     ] {
         let (status, said) = migrate(words);
-        assert_eq!(status, Some(1), "{words:?}");
+        assert_eq!(status, Some(code), "{words:?}");
         assert!(said.contains(expected), "{words:?}: {said}");
     }
     let (status, said) = migrate(&["--target-version", "3.7", "--force"]);

@@ -8,7 +8,7 @@ pub mod migrate;
 use std::path::Path;
 use std::time::Duration;
 
-use crate::etcdutl::OfflineError;
+use crate::etcdutl::await_lock;
 use crate::exit::{Exit, Outcome};
 use crate::flags::Invocation;
 
@@ -23,17 +23,6 @@ pub fn await_database(invocation: &Invocation, file: &Path) -> Outcome {
         return Ok(());
     }
     let timeout_nanos = invocation.parsed.duration("timeout");
-    let options = bolt::Options {
-        read_only: true,
-        lock_timeout: (timeout_nanos != 0)
-            .then(|| Duration::from_nanos(timeout_nanos.max(1) as u64)),
-        ..Default::default()
-    };
-    match bolt::Db::open(file, options) {
-        Err(bolt::Error::LockTimeout { .. }) => Err(Exit::error(
-            OfflineError::InUse(file.to_owned()).to_string(),
-        )),
-        // The command reports any other problem.
-        _ => Ok(()),
-    }
+    let timeout = (timeout_nanos != 0).then(|| Duration::from_nanos(timeout_nanos.max(1) as u64));
+    await_lock(file, timeout).map_err(|error| Exit::error(error.to_string()))
 }
