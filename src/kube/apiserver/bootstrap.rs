@@ -4,6 +4,7 @@
 //! Source: `plugin/pkg/auth/authorizer/rbac/bootstrappolicy/policy.go` and the post-start hooks of
 //! 1.37. Existing objects are left as they are, except RBAC's.
 
+use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use component::{now, uuid};
@@ -58,7 +59,7 @@ fn all(app: &App) -> Vec<(Arc<Resource>, Value)> {
             "value": value, "description": description}),
         );
     }
-    let address = crate::rest::services::first_address(app.settings.service_network).to_string();
+    let address = Ipv4Addr::from(u32::from(app.settings.service_network.0) + 1).to_string();
     add(
         &resources::SERVICES,
         json!({"metadata": {"name": "kubernetes", "namespace": "default",

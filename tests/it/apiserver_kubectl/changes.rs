@@ -26,6 +26,9 @@ fn what_is_fixed_can_not_be_changed() {
     let shop = cluster.write("shop.yaml", SHOP);
     assert_eq!(ok(&["apply", "-f", &shop]), "statefulset.apps/shop created");
     ok(&["run", "p", "--image=nginx"]);
+    // Admission would restore the default tolerations, but not this one.
+    let own = r#"{"spec":{"tolerations":[{"key":"a","operator":"Exists"}]}}"#;
+    ok(&["patch", "pod/p", "-p", own]);
     ok(&["create", "job", "j", "--image=busybox", "--", "date"]);
     ok(&["create", "service", "nodeport", "s", "--tcp=80"]);
     let patch = |kind: &str, patch: &str| {

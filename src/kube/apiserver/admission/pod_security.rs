@@ -93,9 +93,7 @@ fn defaults(config: &Value) -> Policy {
         level: Level::Privileged,
         minor: LATEST,
     };
-    parse([open; 3], &config["defaults"], "", |key| {
-        format!("defaults.{key}")
-    })
+    parse([open; 3], &config["defaults"], "", str::to_owned)
 }
 
 fn policy(config: &Value, namespace: &Value) -> Policy {
@@ -134,7 +132,13 @@ pub fn check_config(config: &Value) -> Result<(), String> {
         config_file::expect(config, "PodSecurityConfiguration", &versions)
             .map_err(|e| format!("couldn't init admission plugin \"PodSecurity\": {e}"))?;
     }
-    aggregate(&defaults(config).1).map_err(|e| format!("failed to initialize admission plugin \"PodSecurity\": PodSecurity configuration error: {e}"))
+    // Unlike a label's error, this one doesn't repeat the value.
+    let brief = |error: &FieldError| {
+        let detail = error.message.rsplit(": ").next().unwrap_or("");
+        format!("{}: {detail}", error.field)
+    };
+    let errors: Vec<String> = defaults(config).1.iter().map(brief).collect();
+    aggregate(&errors).map_err(|e| format!("failed to initialize admission plugin \"PodSecurity\": PodSecurity configuration error: {e}"))
 }
 
 pub async fn validate(request: &Request<'_>, new: &Value) -> Verdict {

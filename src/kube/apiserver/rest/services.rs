@@ -13,11 +13,6 @@ use serde_json::{Value, json};
 use super::Context;
 use crate::status::Failure;
 
-/// The first address of the service network: the one of `kubernetes.default`.
-pub fn first_address(network: (Ipv4Addr, u8)) -> Ipv4Addr {
-    Ipv4Addr::from(u32::from(network.0) + 1)
-}
-
 fn in_network(network: (Ipv4Addr, u8), address: Ipv4Addr) -> bool {
     let mask = u32::MAX.checked_shl(32 - u32::from(network.1)).unwrap_or(0);
     u32::from(address) & mask == u32::from(network.0) & mask
