@@ -50,7 +50,7 @@ fn what_is_fixed_can_not_be_changed() {
         ),
         (
             patch("sts/shop", r#"{"spec":{"serviceName":"other"}}"#),
-            "The StatefulSet \"shop\" is invalid: spec: Forbidden: updates to statefulset spec for fields other than",
+            "The StatefulSet \"shop\" is invalid: spec.serviceName: Invalid value: \"other\": field is immutable",
         ),
     ] {
         assert!(found.contains(said), "{found}");
