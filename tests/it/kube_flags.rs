@@ -88,3 +88,65 @@ fn flags_depend_on_the_version() {
         .assert()
         .stdout("Kubernetes v1.36.1\n");
 }
+
+/// Each row adds flags to a valid command line, or removes one.
+#[test]
+fn the_api_server_fails_to_start_like_the_real_one() {
+    let dir = tempfile::tempdir().expect("a directory");
+    crate::kubectl_side_by_side::certificates(dir.path());
+    std::fs::write(dir.path().join("junk"), "junk").expect("written");
+    let [client, peer, port] = [(); 3].map(|()| testkit::free_port());
+    let (ours, url) = (
+        env!("CARGO_BIN_EXE_kubedrill"),
+        format!("http://127.0.0.1:{client}"),
+    );
+    let valid = format!(
+        "--etcd-servers={url} --secure-port={port} --bind-address=127.0.0.1 \
+         --advertise-address=192.0.2.1 --service-cluster-ip-range=10.96.0.0/12 \
+         --service-account-issuer=https://a --service-account-key-file=sa.pub \
+         --service-account-signing-key-file=sa.key --tls-cert-file=apiserver.crt \
+         --tls-private-key-file=apiserver.key"
+    );
+    testkit::built::compare("apiserver/start", [true, false], |is_real| {
+        let mut etcd = std::process::Command::new(ours)
+            .args([
+                "etcd",
+                "--log-level=error",
+                "--listen-client-urls",
+                &url,
+                "--advertise-client-urls",
+                &url,
+            ])
+            .arg(format!("--listen-peer-urls=http://127.0.0.1:{peer}"))
+            .current_dir(&dir)
+            .spawn()
+            .expect("etcd starts");
+        let mut answers = testkit::Transcript::default();
+        for row in include_str!("kube_flags.rows").lines() {
+            let mut command = Command::new(ours);
+            command.arg("kube-apiserver");
+            if is_real {
+                command = Command::new(testkit::built::reference("k1.37/kube-apiserver"));
+            }
+            match row.strip_prefix("without ") {
+                Some(name) => command.args(valid.split(' ').filter(|flag| !flag.starts_with(name))),
+                None => command.args(valid.split(' ').chain(row.split(' '))),
+            };
+            let output = command
+                .current_dir(&dir)
+                .timeout(std::time::Duration::from_secs(60))
+                .output()
+                .expect("it runs");
+            let log = String::from_utf8_lossy(&output.stderr);
+            let message = log
+                .lines()
+                .find_map(|line| Some(line.split_once("] \"command failed\" ")?.1));
+            answers.add(
+                row,
+                format!("{}: {}", output.status, message.unwrap_or(&log)),
+            );
+        }
+        etcd.kill().and_then(|()| etcd.wait()).expect("etcd ends");
+        answers
+    });
+}

@@ -44,7 +44,8 @@ impl Drop for Server {
     }
 }
 
-fn certificates(dir: &Path) {
+/// Writes `ca.crt`, the key pairs `apiserver` and `admin`, and `sa.key` with `sa.pub`.
+pub fn certificates(dir: &Path) {
     use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
     let named = |name: &str, organization: Option<&str>| {
         let mut params =

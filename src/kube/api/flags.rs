@@ -138,6 +138,9 @@ fn check_type(kind: &str, value: &str) -> Result<(), String> {
     match kind {
         "int" => integer(64),
         "int32" => integer(32),
+        "portRange" if !value.is_empty() => (value.splitn(2, ['-', '+']))
+            .try_for_each(|port| go::strconv::atoi(port).map(drop))
+            .map_err(|e| e.to_string()),
         "duration" => go::parse_duration(value).map(drop),
         "ip" if !value.is_empty() && value.trim().parse::<core::net::IpAddr>().is_err() => {
             Err(format!("failed to parse IP: {}", go::quote(value)))

@@ -45,7 +45,10 @@ pub fn run(
         }
     };
     let gates = set_feature_gates(gates::Settings::new(), &flags);
-    match gates.and_then(|()| runtime.block_on(work(flags))) {
+    match gates
+        .and_then(|()| check_choices(&flags))
+        .and_then(|()| runtime.block_on(work(flags)))
+    {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             klog::error(&go::klog::structured("command failed", &[("err", &error)]));
@@ -103,6 +106,21 @@ pub fn set_feature_gates(
         klog::warning(&warning);
     }
     Ok(())
+}
+
+/// Checks flags that are ignored here, but stop the real component if they are misspelt.
+fn check_choices(flags: &flags::Flags) -> Result<(), String> {
+    if let Some(format) = flags.get("logging-format")
+        && !matches!(format, "text" | "json")
+    {
+        return Err(format!(
+            "format: Invalid value: {format:?}: Unsupported log format"
+        ));
+    }
+    match flags.get("tls-min-version") {
+        None | Some("VersionTLS10" | "VersionTLS11" | "VersionTLS12" | "VersionTLS13") => Ok(()),
+        Some(other) => Err(format!("unknown tls version {other:?}")),
+    }
 }
 
 /// Flags that name a file which must exist, and how the error starts if it doesn't.

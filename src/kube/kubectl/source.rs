@@ -97,6 +97,12 @@ pub async fn from_files(cx: &Cx) -> Outcome<Vec<Item>> {
 }
 
 async fn expand(cx: &Cx, document: Value, source: &str, items: &mut Vec<Item>) -> Outcome {
+    // The items of a typed list, such as a PodList, need not repeat their type.
+    let item_kind = text(&document, "kind")
+        .strip_suffix("List")
+        .unwrap_or_default()
+        .to_owned();
+    let api_version = document["apiVersion"].clone();
     let objects = match document {
         Value::Object(mut map)
             if map.get("items").is_some_and(Value::is_array)
@@ -112,7 +118,11 @@ async fn expand(cx: &Cx, document: Value, source: &str, items: &mut Vec<Item>) -
         }
         other => vec![other],
     };
-    for object in objects {
+    for mut object in objects {
+        if !item_kind.is_empty() && object.is_object() && object.get("kind").is_none() {
+            object["kind"] = item_kind.as_str().into();
+            object["apiVersion"] = api_version.clone();
+        }
         let missing: Vec<&str> = ["apiVersion", "kind"]
             .into_iter()
             .filter(|field| text(&object, field).is_empty())

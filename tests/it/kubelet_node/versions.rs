@@ -31,6 +31,8 @@ sed -i 's/:v1.36.*/:v0.0.0-broken/' kube-scheduler.yaml
 until_ok 'kubectl -n kube-system get pod kube-scheduler-controlplane | grep ImagePull'
 sed -i 's/:v1.36.*/:v1.37.1/' kube-apiserver.yaml
 until_ok 'kubectl version | grep "Server Version: v1.37.1"'
+sed -i /--etcd-cafile/d kube-apiserver.yaml
+until_ok 'crictl logs "$(newest kube-apiserver)" 2>&1 | grep "signed by unknown authority"'
 "#;
 
 #[test]

@@ -97,7 +97,18 @@ async fn write_versions(cx: &Cx, live: &Path, merged: &Path) -> Outcome {
             Err(e) if e.is_not_found() => Value::Null,
             other => other?,
         };
-        let mut after = apply::preview(cx, item, &before).await?;
+        let mut after = apply::preview(cx, item, &before)
+            .await
+            .inspect_err(|error| {
+                // Google's kubectl takes a conflict between managers for a concurrent change.
+                if error.is_conflict() {
+                    let (res, header) = (&item.res, go::klog::header('W', "diff.go:723"));
+                    eprintln!(
+                        "{header} Object ({}/{}, Kind={}: {}) keeps changing, diffing without lock",
+                        res.group, res.version, res.kind, item.name
+                    );
+                }
+            })?;
         if item.res.kind == "Secret" && !cx.bool("show-secrets") {
             (before, after) = (
                 masked(&before, &after, "before"),

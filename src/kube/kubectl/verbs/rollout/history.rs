@@ -107,9 +107,9 @@ async fn one(cx: &Cx, item: &Item, revision: i64, format: &Format) -> Outcome<St
     Ok(format!("{name} \n{}\n", DESCRIBE.format(&table)))
 }
 
-/// A Pod template as `describe` shows it.
+/// A Pod template as `describe` shows it, but not aligned.
 pub(super) fn template(template: &Value) -> String {
     let mut out = crate::verbs::describe::Page::default();
     crate::verbs::describe::pod_template(&mut out, template);
-    out.finish()
+    out.unaligned()
 }
