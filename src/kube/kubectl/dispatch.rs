@@ -91,7 +91,7 @@ fn unknown_command(first_word: &str, name: &str) -> Error {
         ));
     }
     let names: Vec<&str> = KUBECTL.children.iter().map(|child| child.name()).collect();
-    let mut message = cobra::unknown_command(name.as_bytes(), "kubectl", &names);
+    let message = cobra::unknown_command(name.as_bytes(), "kubectl", &names);
     let synonym = match name {
         "list" | "ls" => "get",
         "rm" | "remove" => "delete",
@@ -99,10 +99,12 @@ fn unknown_command(first_word: &str, name: &str) -> Error {
         "stats" => "top",
         _ => return Error::Message(message),
     };
-    if !message.ends_with('\n') {
-        message += "\n\nDid you mean this?\n";
-    }
-    Error::Message(message.replacen("this?\n", &format!("this?\n\t{synonym}\n"), 1))
+    let similar = names.iter().map(|name| (name, format!("\t{name}\n")));
+    let similar: String = similar
+        .filter_map(|(name, line)| (*name == synonym || message.contains(&line)).then_some(line))
+        .collect();
+    let first_line = message.lines().next().unwrap_or_default();
+    Error::Message(format!("{first_line}\n\nDid you mean this?\n{similar}"))
 }
 
 /// Runs a group. Google's groups differ in where they print their help and how they exit.

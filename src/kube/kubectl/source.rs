@@ -62,9 +62,7 @@ pub async fn from_files(cx: &Cx) -> Outcome<Vec<Item>> {
     let names = cx.flags.list("filename");
     let mut items = Vec::new();
     let local = cx.flags.has("local") && cx.bool("local");
-    let validates = matches!(cx.command, "apply" | "create" | "replace")
-        && !matches!(cx.text("validate"), "false" | "ignore")
-        && !(cx.command == "replace" && cx.bool("force"));
+    let validates = validates(cx)?;
     for (at, manifest) in files::read_manifests(&names, cx.bool("recursive"))?
         .into_iter()
         .enumerate()
@@ -93,7 +91,25 @@ pub async fn from_files(cx: &Cx) -> Outcome<Vec<Item>> {
             expand(cx, document, &manifest.name, &mut items).await?;
         }
     }
+    // The selector of `expose` is the new Service's.
+    if cx.command != "expose" {
+        let selector = kube_api::selector::LabelSelector::parse(cx.text("selector"))
+            .map_err(|e| Error::Message(e.to_string()))?;
+        items.retain(|item| selector.matches(&item.object["metadata"]["labels"]));
+    }
     Ok(items)
+}
+
+/// Whether the command validates manifests.
+fn validates(cx: &Cx) -> Outcome<bool> {
+    match cx.text("validate") {
+        "" | "false" | "ignore" => Ok(false),
+        "true" | "strict" | "warn" => Ok(matches!(cx.command, "apply" | "create")
+            || cx.command == "replace" && !cx.bool("force")),
+        other => fail(format!(
+            "invalid - validate option {other:?}; must be one of: strict (or true), warn, ignore (or false)"
+        )),
+    }
 }
 
 async fn expand(cx: &Cx, document: Value, source: &str, items: &mut Vec<Item>) -> Outcome {
@@ -127,6 +143,12 @@ async fn expand(cx: &Cx, document: Value, source: &str, items: &mut Vec<Item>) -
             .into_iter()
             .filter(|field| text(&object, field).is_empty())
             .collect();
+        if missing.contains(&"kind") && !validates(cx)? {
+            return fail(format!(
+                "unable to decode {}: Object 'Kind' is missing in '{object}'",
+                quote(source)
+            ));
+        }
         if !missing.is_empty() {
             let missing: Vec<String> = missing
                 .iter()
@@ -404,10 +426,9 @@ pub async fn resolve(cx: &Cx, args: &[String], wanted: Wanted) -> Outcome<(Vec<I
     let mut errors = Vec::new();
     if from_file {
         if !args.is_empty() {
-            return fail(format!(
-                "when paths, URLs, or stdin is provided as resource input, you may not specify resource arguments as well: [{}]",
-                args.join(" ")
-            ));
+            return fail(
+                "when paths, URLs, or stdin is provided as input, you may not specify resource arguments as well",
+            );
         }
         items = from_files(cx).await?;
     } else {
@@ -415,10 +436,10 @@ pub async fn resolve(cx: &Cx, args: &[String], wanted: Wanted) -> Outcome<(Vec<I
             Selection::Named(named) if named.is_empty() => {
                 return fail(NOTHING_NAMED);
             }
-            Selection::Named(_) if selector => {
+            Selection::Named(_) if selector != all => {
                 return fail("name cannot be provided when a selector is specified");
             }
-            Selection::Named(_) if all => {
+            _ if all && selector => {
                 return fail("setting 'all' parameter but found a non empty selector. ");
             }
             Selection::Named(_) if everywhere => {
@@ -453,13 +474,4 @@ pub async fn resolve(cx: &Cx, args: &[String], wanted: Wanted) -> Outcome<(Vec<I
         items = kept;
     }
     Ok((items, errors))
-}
-
-/// Like [`from_files`], but only the objects that match `--selector`.
-pub async fn selected_from_files(cx: &Cx) -> Outcome<Vec<Item>> {
-    let selector = kube_api::selector::LabelSelector::parse(cx.text("selector"))
-        .map_err(|e| Error::Message(e.to_string()))?;
-    let mut items = from_files(cx).await?;
-    items.retain(|item| selector.matches(&item.object["metadata"]["labels"]));
-    Ok(items)
 }

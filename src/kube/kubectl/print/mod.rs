@@ -226,6 +226,9 @@ fn json(cx: &Cx, object: &Value) -> String {
         ("api-resources", _) => {
             "name singularName namespaced group version kind apiVersion groupVersion verbs shortNames"
         }
+        ("config", _) => {
+            "kind apiVersion name server tls-server-name insecure-skip-tls-verify clusters users contexts cluster user"
+        }
         ("kuberc", _) => "kind apiVersion defaults name command prependArgs",
         _ => return go::json::pretty(object),
     };

@@ -80,6 +80,7 @@ pub static OPTIONS: Command = Command {
 /// # Errors
 /// The arguments are invalid or a request fails.
 async fn api_resources(cx: &Cx) -> Outcome {
+    refuse_arguments(cx)?;
     let output = cx.text("output");
     if !matches!(output, "" | "wide" | "name" | "json" | "yaml" | "kyaml") {
         return fail(format!(
@@ -169,6 +170,7 @@ fn resource_table(cx: &Cx, all: &[Res]) -> String {
 /// # Errors
 /// A request fails.
 async fn api_versions(cx: &Cx) -> Outcome {
+    refuse_arguments(cx)?;
     let words = "couldn't get available api versions from server:";
     let known = discovery::ask(cx, 1).await;
     known.map_err(|e| e.behind(words))?;
@@ -187,6 +189,16 @@ async fn api_versions(cx: &Cx) -> Outcome {
     );
     versions.sort();
     put(&(versions.join("\n") + "\n"))
+}
+
+fn refuse_arguments(cx: &Cx) -> Outcome {
+    match cx.args() {
+        [] => Ok(()),
+        args => flags::usage(
+            cx.command,
+            format!("unexpected arguments: [{}]", args.join(" ")),
+        ),
+    }
 }
 
 const MORE_HELP: &str =

@@ -127,7 +127,7 @@ async fn run(cx: &Cx) -> Outcome {
             "Warning: deleting cluster-scoped resources, not scoped to the provided namespace"
         );
     }
-    if options.grace == 0 && options.dry_run == DryRun::None && cx.bool("force") {
+    if options.grace == 0 && cx.bool("force") {
         eprintln!(
             "Warning: Immediate deletion does not wait for confirmation that the running resource has been terminated. The resource may continue to run on the cluster indefinitely."
         );
@@ -202,7 +202,6 @@ fn options(cx: &Cx) -> Outcome<Options> {
 /// Deletes an object and returns its UID, if the server reports it.
 pub async fn delete_one(cx: &Cx, item: &Item, options: &Options) -> Outcome<String> {
     if options.dry_run == DryRun::Client {
-        cx.client()?.get(&item.path()).await?;
         return Ok(String::new());
     }
     let path = with_dry_run(Target::new(item.path()), options.dry_run).finish();

@@ -90,7 +90,7 @@ pub fn worse(e: Error) -> Error {
 
 /// Writes each object as it is to `live`, and as it would be to `merged`.
 async fn write_versions(cx: &Cx, live: &Path, merged: &Path) -> Outcome {
-    let items = source::selected_from_files(cx).await?;
+    let items = source::from_files(cx).await?;
     let mut applied = Vec::new();
     for item in &items {
         let mut before = match cx.client()?.get(&item.path()).await {

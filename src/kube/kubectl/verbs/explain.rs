@@ -44,7 +44,10 @@ async fn run(cx: &Cx) -> Outcome {
             "We accept only this format: explain RESOURCE\n"
         });
     };
-    if !matches!(cx.text("output"), "plaintext" | "plaintext-openapiv2") {
+    if cx.text("output") == "plaintext-openapiv2" {
+        return fail("-o plaintext-openapiv2 is not supported by this kubectl");
+    }
+    if cx.text("output") != "plaintext" {
         return fail(format!("unrecognized format: {}", cx.text("output")));
     }
     let depth = match (

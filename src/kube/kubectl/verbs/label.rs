@@ -117,8 +117,8 @@ async fn run(cx: &Cx) -> Outcome {
         return fail("--resource-version may only be used with a single resource");
     }
     for item in items {
-        if listing {
-            list(&item, field)?;
+        if listing && pairs.is_empty() {
+            list(&item.object, field)?;
             continue;
         }
         match one(
@@ -130,6 +130,7 @@ async fn run(cx: &Cx) -> Outcome {
         )
         .await
         {
+            Ok((object, _)) if listing => list(&object, field)?,
             Ok((object, happened)) => results.print(&item.res, &object, happened)?,
             Err(e) => errors.push(e),
         }
@@ -150,7 +151,7 @@ fn parse(pairs: &[String], labels: bool) -> Outcome<Change> {
     }
     for pair in pairs {
         if let Some((key, value)) = pair.split_once('=') {
-            if key.is_empty() {
+            if key.is_empty() || labels && value.contains('=') {
                 return fail(if labels {
                     format!("invalid label spec: {pair}")
                 } else {
@@ -207,12 +208,8 @@ fn label_value_problem(value: &str) -> Option<String> {
     (!good).then(|| "a valid label must be an empty string or consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyValue',  or 'my_value',  or '12345', regex used for validation is '(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?')".to_owned())
 }
 
-fn list(item: &Item, field: &str) -> Outcome {
-    for (key, value) in item.object["metadata"][field]
-        .as_object()
-        .into_iter()
-        .flatten()
-    {
+fn list(object: &Value, field: &str) -> Outcome {
+    for (key, value) in object["metadata"][field].as_object().into_iter().flatten() {
         say(format!("{key}={}", value.as_str().unwrap_or_default()))?;
     }
     Ok(())

@@ -53,11 +53,17 @@ async fn run(cx: &Cx) -> Outcome {
     }
     let results = Results::new(cx)?;
     let dry_run = dry_run(cx)?;
+    if force && dry_run != DryRun::None {
+        return fail("--dry-run can not be used when --force is set");
+    }
+    if !force && cx.flags.duration("timeout") != Some(Duration::ZERO) {
+        return fail("--timeout must have --force specified");
+    }
     let items = source::from_files(cx).await?;
     if items.is_empty() {
         return fail("no objects passed to replace");
     }
-    if force && dry_run == DryRun::None {
+    if force {
         return by_force(cx, &items, &results, grace).await;
     }
     let mut errors = Vec::new();

@@ -2,7 +2,7 @@
 //!
 //! Reference: `kubectl/pkg/cmd/run`, `kubectl/pkg/cmd/expose` of Kubernetes 1.37.
 
-use super::create::{creation_target, save_config};
+use super::create::{creation_target, save_typed_config};
 use super::{attach, int_or_text};
 use crate::command::{Action, Arguments, Command};
 use crate::cx::Cx;
@@ -99,7 +99,10 @@ pub static RUN: Command = Command {
 fn pairs(text: &str, what: &str) -> Outcome<Value> {
     let mut map = Map::new();
     for pair in text.split(',').filter(|p| !p.is_empty()) {
-        let Some((key, value)) = pair.split_once('=') else {
+        let Some((key, value)) = pair
+            .split_once('=')
+            .filter(|(_, value)| !value.contains('='))
+        else {
             return fail(format!("unexpected {what} spec: {pair}"));
         };
         map.insert(key.to_owned(), Value::from(value));
@@ -130,8 +133,8 @@ fn overridden(cx: &Cx, res: &Res, object: Value) -> Outcome<Value> {
 pub(super) async fn make(cx: &Cx, res: &Res, mut object: Value) -> Outcome<Value> {
     let dry_run = dry_run(cx)?;
     record(cx, &mut object);
-    if cx.bool("save-config") {
-        save_config(&mut object);
+    if cx.bool("save-config") && dry_run != DryRun::Client {
+        save_typed_config(&mut object);
     }
     let item: Item = source::settle(cx, res, object.clone(), "")?;
     if dry_run == DryRun::Client {
@@ -159,7 +162,10 @@ fn pod(cx: &Cx, name: &str, words: &[String], restart: &str) -> Outcome<Value> {
         let Some((key, value)) = pair.split_once('=').filter(|(k, _)| !k.is_empty()) else {
             return fail(format!("invalid env: {pair}"));
         };
-        env.push(json!({"name": key, "value": value}));
+        env.push(match value {
+            "" => json!({"name": key}),
+            _ => json!({"name": key, "value": value}),
+        });
     }
     if !env.is_empty() {
         container["env"] = Value::Array(env);
@@ -204,7 +210,9 @@ fn pod(cx: &Cx, name: &str, words: &[String], restart: &str) -> Outcome<Value> {
     });
     let mut annotations = Map::new();
     for pair in cx.flags.list("annotations") {
-        let (key, value) = pair.split_once('=').unwrap_or((pair, ""));
+        let Some((key, value)) = pair.split_once('=') else {
+            return fail(format!("invalid annotations format: {pair}"));
+        };
         annotations.insert(key.to_owned(), Value::from(value));
     }
     if !annotations.is_empty() {
@@ -271,12 +279,15 @@ async fn run(cx: &Cx) -> Outcome {
     if cx.bool("expose") {
         let services = &resources::SERVICES;
         let port: i64 = cx.text("port").parse().unwrap_or(0);
-        let service = json!({
+        let mut service = json!({
             "apiVersion": "v1", "kind": "Service",
             "metadata": {"name": name},
             "spec": {"ports": [{"port": port, "protocol": "TCP", "targetPort": port}], "selector": created["metadata"]["labels"]},
             "status": {"loadBalancer": {}},
         });
+        if cx.flags.given("labels") {
+            service["metadata"]["labels"] = created["metadata"]["labels"].clone();
+        }
         let service = make(cx, services, service).await?;
         results.print(services, &service, "created")?;
     }
@@ -358,6 +369,10 @@ async fn expose(cx: &Cx) -> Outcome {
     )
     .await?;
     Error::collect(errors)?;
+    let affinity = cx.text("session-affinity");
+    if !matches!(affinity, "" | "None" | "ClientIP") {
+        return fail(format!("unknown session affinity: {affinity}"));
+    }
     let services = &resources::SERVICES;
     for item in items {
         let service = service_for(cx, &item)?;

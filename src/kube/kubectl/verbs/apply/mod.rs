@@ -75,7 +75,7 @@ async fn run(cx: &Cx) -> Outcome {
         false => Vec::new(),
     };
     check(cx, dry_run)?;
-    let mut items = source::selected_from_files(cx).await?;
+    let mut items = source::from_files(cx).await?;
     if items.is_empty() {
         return fail("no objects passed to apply");
     }

@@ -171,7 +171,7 @@ async fn finish(cx: &Cx, mut object: Value, failure: &str) -> Outcome {
         }
     }
     if cx.bool("save-config") {
-        save_config(&mut object);
+        save_typed_config(&mut object);
     }
     if dry_run == DryRun::Client {
         return results.print(res, &object, "created");
@@ -205,6 +205,25 @@ pub fn save_config(object: &mut Value) {
     kube_api::object::set_annotation(object, super::LAST_APPLIED, &last_applied(&bare));
 }
 
+/// Like [`save_config`], for a generated object, whose fields are in struct order.
+pub fn save_typed_config(object: &mut Value) {
+    let pretty = kube_api::typed::json_pretty(object);
+    let lines = pretty
+        .lines()
+        .map(str::trim)
+        .map(|line| match line.split_once("\": ") {
+            Some((key, value)) if !key.ends_with('\\') && !key.is_empty() => {
+                format!("{key}\":{value}")
+            }
+            _ => line.to_owned(),
+        });
+    kube_api::object::set_annotation(
+        object,
+        super::LAST_APPLIED,
+        &(String::from_iter(lines) + "\n"),
+    );
+}
+
 /// The text of the annotation: the object on one line, as Google's encoder ends
 /// it, with a line break.
 pub fn last_applied(object: &Value) -> String {
@@ -233,7 +252,7 @@ async fn files(cx: &Cx) -> Outcome {
     }
     let results = Results::new(cx)?;
     let dry_run = dry_run(cx)?;
-    let items = source::selected_from_files(cx).await?;
+    let items = source::from_files(cx).await?;
     if items.is_empty() {
         return fail("no objects passed to create");
     }

@@ -112,7 +112,7 @@ async fn selected(cx: &Cx) -> Outcome<(Vec<Item>, Vec<Error>)> {
                 "when paths, URLs, or stdin is provided as input, you may not specify resource arguments as well",
             );
         }
-        source::selected_from_files(cx).await?
+        source::from_files(cx).await?
     } else {
         if cx.args().is_empty() {
             return fail(

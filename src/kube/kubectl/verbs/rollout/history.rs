@@ -51,7 +51,7 @@ async fn run(cx: &Cx) -> Outcome {
 
 async fn one(cx: &Cx, item: &Item, revision: i64, format: &Format) -> Outcome<String> {
     if item.res.kind != "Deployment" {
-        return fail(super::no_revisions(item, "history viewer"));
+        return fail(super::no_revisions(item, "history"));
     }
     let sets = replica_sets(cx, item).await?;
     if !matches!(format, Format::Plain) {

@@ -283,8 +283,10 @@ fn no_revisions(item: &Item, lacks: &str) -> String {
             item.res.kind
         ),
         _ => format!(
-            "no {lacks} has been implemented for \"{}\"",
-            group_kind(item)
+            "error retrieving {lacks} for \"{}\", no visitor method exists for {{{} {}}}",
+            group_kind(item),
+            item.res.group,
+            item.res.kind
         ),
     }
 }
