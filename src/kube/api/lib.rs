@@ -23,6 +23,7 @@ pub mod pod_resources;
 pub mod protobuf;
 pub mod quantity;
 pub mod quota;
+pub mod rbac;
 pub mod request;
 pub mod resources;
 pub mod schema;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use go::quote;
 use kube_api::flags::Flags;
+pub(crate) use kube_api::rbac::path_covers;
 use serde_json::{Value, json};
 
 use crate::caches::Caches;
@@ -16,7 +17,6 @@ use crate::user::User;
 
 mod abac;
 mod config;
-pub mod cover;
 mod node;
 pub mod policy;
 pub mod rbac;
@@ -118,11 +118,6 @@ impl Attributes {
             ..Failure::new(403, "Forbidden", message)
         }
     }
-}
-
-/// Whether a path equals `pattern`, which may end in a wildcard.
-pub fn path_covers(pattern: &str, path: &str) -> bool {
-    pattern == path || pattern.ends_with('*') && path.starts_with(pattern.trim_end_matches('*'))
 }
 
 /// An object with those of the fields that aren't empty.

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use component::{now, uuid};
 use futures_util::future::join_all;
 use kube_api::object::{self, set};
+use kube_api::rbac::reconcile;
 use kube_api::resources::{self, Resource};
 use serde_json::{Value, json};
 
@@ -17,7 +18,6 @@ use crate::app::{App, stored};
 use crate::etcd::{EtcdError, Written};
 
 pub mod identity;
-mod reconcile;
 
 /// Adds what the server assigns to a new object.
 pub fn complete(resource: &Resource, mut object: Value) -> Value {

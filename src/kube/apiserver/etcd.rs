@@ -122,8 +122,8 @@ fn from_status(status: &tonic::Status, channel: &Channel) -> EtcdError {
 impl Etcd {
     /// Prepares connections to `servers` (URLs); nothing is sent yet. `https` endpoints use the TLS
     /// configuration that is current when they connect.
-    pub fn new(servers: &[String], tls: Option<Fresh<ClientConfig>>) -> Result<Etcd, String> {
-        let tls = tls.map(Arc::new);
+    pub fn new(servers: &[String], tls: Fresh<ClientConfig>) -> Result<Etcd, String> {
+        let tls = Arc::new(tls);
         let mut targets = Vec::new();
         for server in servers {
             let uri: Uri = server
@@ -134,12 +134,7 @@ impl Etcd {
                 .ok_or_else(|| format!("--etcd-servers: {server}: missing host"))?
                 .to_string();
             let port = uri.port_u16().unwrap_or(2379);
-            let config = (uri.scheme_str() == Some("https"))
-                .then(|| tls.clone())
-                .flatten();
-            if uri.scheme_str() == Some("https") && config.is_none() {
-                return Err(format!("--etcd-servers: {server} needs --etcd-cafile"));
-            }
+            let config = (uri.scheme_str() == Some("https")).then(|| Arc::clone(&tls));
             let address = format!("{host}:{port}");
             let mut dialer = Dialer::tcp(&address, None);
             dialer.timeout = Duration::from_secs(2);

@@ -30,8 +30,7 @@ use crate::kinds::Kinds;
 use crate::{admission, bootstrap};
 
 mod certificates;
-
-const NO_CLOUD: &str = "cloud providers are not implemented";
+mod checks;
 
 /// The flags of kube-apiserver that kubeadm's manifest uses, and their neighbours.
 const FLAGS: Table = Table {
@@ -68,8 +67,6 @@ const FLAGS: Table = Table {
         ("authorization-webhook-version", Kind::Value),
         ("bind-address", Kind::Value),
         ("client-ca-file", Kind::Value),
-        ("cloud-config", Kind::Refused(NO_CLOUD)),
-        ("cloud-provider", Kind::Refused(NO_CLOUD)),
         ("default-not-ready-toleration-seconds", Kind::Int),
         ("default-unreachable-toleration-seconds", Kind::Int),
         ("disable-admission-plugins", Kind::Value),
@@ -183,19 +180,14 @@ pub fn embedded(args: Vec<String>, kinds: Kinds) -> BoxFuture<'static, Result<()
 }
 
 fn network(text: &str) -> Result<(Ipv4Addr, u8), String> {
-    let wrong = || {
-        format!(
-            "invalid argument \"{text}\" for \"--service-cluster-ip-range\" flag: invalid CIDR address: {text}"
-        )
-    };
+    let wrong = || "service-cluster-ip-range[0] is not a valid cidr".to_owned();
     let first = text.split(',').next().unwrap_or(text);
     let (address, bits) = first.split_once('/').ok_or_else(wrong)?;
     let address: Ipv4Addr = address.parse().map_err(|_| wrong())?;
     let bits: u8 = bits.parse().map_err(|_| wrong())?;
-    if bits > 30 {
-        return Err(wrong());
-    }
-    Ok((address, bits))
+    match bits { ..=29 => Ok((address, bits)),
+30..=32 => Err("error determining service IP ranges for primary service cidr: the service cluster IP range must be at least 8 IP addresses".into()),
+_ => Err(wrong()) }
 }
 
 fn settings(flags: &Flags) -> Result<Settings, String> {
@@ -249,15 +241,8 @@ fn settings(flags: &Flags) -> Result<Settings, String> {
 }
 
 fn etcd_client(flags: &Flags) -> Result<Etcd, String> {
-    let tls = match certificates::roots(flags, "etcd-cafile")? {
-        None => None,
-        roots => Some(certificates::client(
-            flags,
-            roots,
-            "etcd-certfile",
-            "etcd-keyfile",
-        )?),
-    };
+    let tls =
+        certificates::etcd(flags).map_err(|e| format!("error creating storage factory: {e}"))?;
     let etcd = Etcd::new(&flags.all("etcd-servers"), tls)?;
     Ok(match flags.get("encryption-provider-config") {
         Some(path) => etcd.with_encryption(Encryption::load(Path::new(path))?),
@@ -315,6 +300,8 @@ fn build(flags: &Flags, kinds: Kinds) -> Result<(App, Fresh<ServerConfig>), Stri
 }
 
 async fn serve(flags: Flags, kinds: Kinds, mut stop: BoxFuture<'static, ()>) -> Result<(), String> {
+    checks::check(&flags)?;
+    klog::info(&format!("Version: {}", component::version()));
     let (app, tls_config) = build(&flags, kinds)?;
     let app = Arc::new(app);
     let bind = flags.get("bind-address").unwrap_or("0.0.0.0");
@@ -322,7 +309,7 @@ async fn serve(flags: Flags, kinds: Kinds, mut stop: BoxFuture<'static, ()>) -> 
         .parse()
         .map_err(|_| format!("--bind-address: \"{bind}\" is not an IP address"))?;
     tokio::select! {
-        () = wait_for_etcd(&app) => {}
+        reached = wait_for_etcd(&app) => reached?,
         // Told to stop before it served anything.
         () = &mut stop => return Ok(()),
     }
@@ -404,10 +391,10 @@ async fn fill_caches(app: &App) {
 
 /// Like the reference, waits a while for etcd and then gives up, so that the supervisor sees it
 /// fail.
-async fn wait_for_etcd(app: &App) {
+async fn wait_for_etcd(app: &App) -> Result<(), String> {
     for _ in 0..20 {
         if app.etcd.probe(Duration::from_secs(1)).await.is_ok() {
-            return;
+            return Ok(());
         }
         for (address, trouble) in app.etcd.troubles() {
             klog::warning(&format!(
@@ -416,7 +403,10 @@ async fn wait_for_etcd(app: &App) {
             ));
         }
     }
-    klog::fatal("Error creating leases: error creating storage factory: context deadline exceeded");
+    Err(
+        "error creating storage factory: etcd grpc connection not ready: context deadline exceeded"
+            .into(),
+    )
 }
 
 async fn connection(app: Arc<App>, tls: ServerConfig, stream: net::Stream, address: IpAddr) {

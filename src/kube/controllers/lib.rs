@@ -35,6 +35,7 @@ mod rollout;
 mod signer;
 mod template;
 mod tokens;
+mod ttl;
 mod volumes;
 
 /// Registers a controller's handlers and starts its workers, before any informer runs.
@@ -88,6 +89,7 @@ const CONTROLLERS: &[(&str, &str, Start)] = &[
         accounts::start,
     ),
     ("serviceaccount-token", "", tokens::start),
+    ("ttl", "ttl-controller", ttl::start),
 ];
 
 /// The flags of kube-controller-manager that kubeadm's manifest uses.

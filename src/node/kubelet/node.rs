@@ -180,7 +180,6 @@ fn registration(config: &Config) -> Value {
         "kind": "Node",
         "metadata": {
             "annotations": {
-                "node.alpha.kubernetes.io/ttl": "0",
                 "volumes.kubernetes.io/controller-managed-attach-detach": "true",
             },
             "labels": labels,

@@ -161,7 +161,7 @@ fn digits_gone(line: &str) -> String {
     out
 }
 
-/// A line without the temporary paths of `diff` and the details of a program's build.
+/// A line without the temporary paths of `diff`, build details and certificate hashes.
 fn without_build(line: &str) -> String {
     if line.contains("/LIVE-") || line.contains("/MERGED-") {
         let file = line
@@ -170,8 +170,14 @@ fn without_build(line: &str) -> String {
             .and_then(|rest| rest.split_whitespace().next());
         return format!("{} {}\n", &line[..4], file.unwrap_or_default());
     }
-    ["v1.37.", "gitCommit", "buildDate", "goVersion"]
-        .iter()
-        .find_map(|word| Some(format!("{}{word}#\n", line.split_once(word)?.0)))
-        .unwrap_or_else(|| line.to_owned())
+    [
+        "v1.37.",
+        "gitCommit",
+        "buildDate",
+        "goVersion",
+        "X509SHA256=",
+    ]
+    .iter()
+    .find_map(|word| Some(format!("{}{word}#\n", line.split_once(word)?.0)))
+    .unwrap_or_else(|| line.to_owned())
 }

@@ -23,6 +23,9 @@ echo "== admission"; kubectl get pods --no-headers | awk '{print $1, $3}'
 echo "== events"
 pod static 'resources: {requests: {cpu: 9000}}' > static.yaml
 until_ok 'journalctl -u kubelet | grep "no set of running pods found to reclaim"'
+until_ok 'kubectl describe node controlplane | grep "kubernetes.io/ttl: 0"'
+kubectl label pod fits a=b; kubectl expose pod fits --port=80
+until_ok 'kubectl describe endpoints fits | grep last-change-trigger-time'
 kubectl cordon controlplane; systemctl restart kubelet
 for reason in Starting NodeHasSufficientMemory NodeReady RegisteredNode NodeNotSchedulable; do
   until_ok "kubectl describe node controlplane | grep 'Normal  *$reason '"

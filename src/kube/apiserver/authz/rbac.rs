@@ -5,7 +5,8 @@
 use std::sync::Arc;
 
 use go::quote;
-use kube_api::object::{self, list, strings, text};
+use kube_api::object::{self, list, text};
+use kube_api::rbac::{has, path_matches};
 use kube_api::resources::{CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES, ROLE_BINDINGS, ROLES};
 use serde_json::{Value, json};
 
@@ -103,14 +104,6 @@ pub fn everything() -> [Value; 2] {
         json!({"apiGroups": ["*"], "resources": ["*"], "verbs": ["*"]}),
         json!({"nonResourceURLs": ["*"], "verbs": ["*"]}),
     ]
-}
-
-pub(super) fn has(rule: &Value, field: &str, value: &str) -> bool {
-    strings(rule, field).any(|item| item == "*" || item == value)
-}
-
-pub(super) fn path_matches(rule: &Value, path: &str) -> bool {
-    strings(rule, "nonResourceURLs").any(|pattern| super::path_covers(pattern, path))
 }
 
 /// Whether one of a role's rules allows the request.

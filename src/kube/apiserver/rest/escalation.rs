@@ -5,11 +5,12 @@
 
 use go::quote;
 use kube_api::object::{self, list, text};
+use kube_api::rbac::cover;
 use kube_api::resources::{self, Resource};
 use serde_json::Value;
 
 use super::Context;
-use crate::authz::{Attributes, cover, rbac};
+use crate::authz::{Attributes, rbac};
 use crate::status::Failure;
 
 const RBAC: &str = "rbac.authorization.k8s.io";

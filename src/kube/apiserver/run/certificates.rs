@@ -60,3 +60,15 @@ pub(super) fn server(flags: &Flags) -> Result<Fresh<ServerConfig>, String> {
         Ok(tls::server(read(&pair)?, clients))
     })
 }
+
+/// The TLS configuration for etcd. Without `--etcd-cafile`, the system's CAs are trusted.
+pub(super) fn etcd(flags: &Flags) -> Result<Fresh<ClientConfig>, String> {
+    let [cert, key] = ["etcd-certfile", "etcd-keyfile"].map(|name| flags.get(name).unwrap_or(""));
+    if cert.is_empty() != key.is_empty() {
+        return Err(format!(
+            "KeyFile and CertFile must both be present[key: {key}, cert: {cert}]"
+        ));
+    }
+    let roots = roots(flags, "etcd-cafile")?.unwrap_or_else(Roots::system);
+    client(flags, Some(roots), "etcd-certfile", "etcd-keyfile")
+}

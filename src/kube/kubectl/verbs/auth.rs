@@ -24,8 +24,8 @@ pub static AUTH: Command = Command {
     ],
     children: &[
         &CAN_I,
+        &super::reconcile::RECONCILE,
         &WHOAMI,
-        &Command::unsupported("auth reconcile", "use 'kubectl apply -f FILE' for roles and bindings"),
     ],
     ..Command::EMPTY
 };

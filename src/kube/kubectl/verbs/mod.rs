@@ -27,6 +27,7 @@ mod patch;
 pub mod plugin;
 mod pods;
 mod proxy;
+mod reconcile;
 mod replace;
 mod rollout;
 mod run;

@@ -4,11 +4,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::object::list;
 use go::quote;
-use kube_api::object::list;
 use serde_json::{Value, json};
 
-use super::rbac::{has, path_matches};
+use super::{has, path_matches};
 
 /// What one verb of a rule is allowed on.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

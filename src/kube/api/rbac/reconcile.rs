@@ -1,18 +1,25 @@
-//! Restores missing parts of the default roles and bindings on every start.
+//! Restores missing parts of roles and bindings.
 //!
 //! Source: component-helpers `auth/rbac/reconciliation` (1.37).
 
-use kube_api::object::{self, at, list, map, set};
+use crate::object::{self, at, list, map, set};
 use serde_json::{Value, json};
 
-use crate::authz::cover;
+use super::cover;
 
 /// Returns `current` extended to cover `expected`; `None` if it already does, or if its annotation
 /// disables reconciliation.
 pub fn repaired(current: &Value, expected: &Value) -> Option<Value> {
-    if object::annotation(current, "rbac.authorization.kubernetes.io/autoupdate") == "false" {
-        return None;
-    }
+    Some(extended(current, expected)).filter(|new| new != current && !is_protected(current))
+}
+
+/// Whether an object has opted out of reconciliation.
+pub fn is_protected(object: &Value) -> bool {
+    object::annotation(object, "rbac.authorization.kubernetes.io/autoupdate") == "false"
+}
+
+/// Returns `current` with whatever only `expected` has.
+pub fn extended(current: &Value, expected: &Value) -> Value {
     let mut new = current.clone();
     for path in ["metadata.labels", "metadata.annotations"] {
         let mut all = map(expected, path).cloned().unwrap_or_default();
@@ -24,7 +31,7 @@ pub fn repaired(current: &Value, expected: &Value) -> Option<Value> {
     if at(expected, "roleRef").is_object() {
         // `roleRef` is immutable, so replace the whole binding.
         if at(current, "roleRef") != at(expected, "roleRef") {
-            return Some(expected.clone());
+            return expected.clone();
         }
         complete(&mut new, expected, "subjects");
     } else {
@@ -40,7 +47,7 @@ pub fn repaired(current: &Value, expected: &Value) -> Option<Value> {
             complete(&mut new, expected, "aggregationRule.clusterRoleSelectors");
         }
     }
-    (new != *current).then_some(new)
+    new
 }
 
 /// Adds the items of a list that only `expected` has.
