@@ -8,7 +8,7 @@ use std::fmt;
 pub const REGISTRY: &str = "registry.k8s.io";
 
 /// The environment variable that tells a program in a container the version of its image.
-pub const VARIABLE: &str = "KUBEDRILL_KUBERNETES_VERSION";
+pub const VARIABLE: &str = "KUBE_IMAGE_VERSION";
 
 /// The file on a node with the version of its kubelet, kubeadm and kubectl.
 pub const NODE_FILE: &str = "/var/lib/kubedrill/kubernetes-version";
