@@ -259,7 +259,7 @@ const WAYS_FROM_ETCD: [(&str, &str, &str); 6] = [
     (
         "file",
         "s#--etcd-certfile=.*#--etcd-certfile=/etc/kubernetes/pki/nope.crt#",
-        "\"command failed\" err=\"open /etc/kubernetes/pki/nope.crt: no such file or \
+        "\"command failed\" err=\"error creating storage factory: open /etc/kubernetes/pki/nope.crt: no such file or \
          directory\"",
     ),
     (
