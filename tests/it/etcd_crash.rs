@@ -49,12 +49,11 @@ impl Dice {
 
 /// Writes new keys through whichever member answers until told to stop; returns the
 /// keys that were acknowledged. What is lost with a leader is not waited for.
-pub fn write(
+fn write(
     writer: usize,
     members: &[Endpoint],
     stop: &AtomicBool,
     count: &AtomicUsize,
-    pause: Duration,
 ) -> Vec<String> {
     const LIMIT: Duration = Duration::from_millis(300);
     let mut acknowledged = Vec::new();
@@ -68,7 +67,6 @@ pub fn write(
             Ok(_) => {
                 acknowledged.push(key);
                 count.fetch_add(1, Ordering::SeqCst);
-                thread::sleep(pause);
             }
             Err(_) => thread::sleep(Duration::from_millis(10)),
         }
@@ -142,7 +140,7 @@ fn members_killed_under_load_lose_nothing() {
         let writers: Vec<_> = (0..WRITERS)
             .map(|writer| {
                 let (members, stop, count) = (&members, &stop, &count);
-                scope.spawn(move || write(writer, members, stop, count, Duration::ZERO))
+                scope.spawn(move || write(writer, members, stop, count))
             })
             .collect();
         // Writers stop whatever happens here.
@@ -169,7 +167,7 @@ fn members_killed_under_load_lose_nothing() {
 }
 
 /// A member has every acknowledged key.
-pub fn expect_all(cluster: &Cluster, at: usize, acknowledged: &[String]) {
+fn expect_all(cluster: &Cluster, at: usize, acknowledged: &[String]) {
     let all = json!({"key": base64("0"), "range_end": base64("9"), "keys_only": true});
     let range = eventually("all keys", || {
         cluster

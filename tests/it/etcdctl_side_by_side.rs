@@ -9,7 +9,6 @@
 
 mod changes;
 mod every;
-pub mod lines;
 mod offline;
 mod rows;
 mod shells;

@@ -1,8 +1,4 @@
-//! JSON as Go's `encoding/json` reads and writes it.
-
-mod parse;
-
-pub use parse::{MAX_DEPTH, OnKey, depth, parse, type_name};
+//! JSON as Go's `encoding/json` writes it.
 
 use crate::fmt::exponent;
 use serde_json::{Number, Value};

@@ -8,7 +8,6 @@
 #![forbid(unsafe_code)]
 
 mod dial;
-pub mod dns;
 mod error;
 pub mod http;
 pub mod tls;

@@ -186,12 +186,14 @@ impl WriteTx {
     /// disk's state is unknown, and writes fail with [`Error::Poisoned`] until the database is
     /// reopened.
     pub fn commit(mut self) -> Result<()> {
-        // Only drop takes the writer.
-        let Some(writer) = &mut self.writer else {
+        // Only this method and drop take the writer, and both end `self`.
+        let Some(mut writer) = self.writer.take() else {
             return Ok(());
         };
         let freed = std::mem::take(&mut self.freed);
-        commit(&self.inner, writer, &self.base, &mut self.root, freed)
+        let result = commit(&self.inner, &mut writer, &self.base, &mut self.root, freed);
+        self.inner.end_write(writer);
+        result
     }
 
     /// Discards the transaction's changes.
@@ -200,9 +202,7 @@ impl WriteTx {
 
 impl Drop for WriteTx {
     fn drop(&mut self) {
-        if let Some(mut writer) = self.writer.take() {
-            // A commit may have been interrupted.
-            writer.poisoned |= std::thread::panicking();
+        if let Some(writer) = self.writer.take() {
             self.inner.end_write(writer);
         }
     }

@@ -10,6 +10,7 @@ use crate::lease::Lessor;
 use crate::revision::Rev;
 use crate::state::State;
 use crate::tally::Operations;
+use crate::view::decode;
 use crate::{Error, Result};
 
 /// An open write transaction.
@@ -42,20 +43,22 @@ impl<'a> Writer<'a> {
     }
 
     /// Sets a key and returns the transaction's revision.
-    pub(crate) fn put(&mut self, key: &Bytes, value: Bytes, lease: i64) -> Result<i64> {
+    pub(crate) fn put(&mut self, key: &[u8], value: Bytes, lease: i64) -> Result<i64> {
         self.done.put(key, &value);
         let rev = self.next();
-        let seen = self.state.index.put(key, rev);
+        let seen = self.state.index.get(key, rev.main);
         let kv = KeyValue {
-            key: key.clone(),
-            create_revision: seen.created.main,
+            key: Bytes::copy_from_slice(key),
+            create_revision: seen.map_or(rev.main, |seen| seen.created.main),
             mod_revision: rev.main,
-            version: seen.version,
+            version: seen.map_or(0, |seen| seen.version) + 1,
             value,
             lease,
         };
         let stored = Bytes::from(kv.encode_to_vec());
-        self.state.view.gathering.push(rev, false, stored);
+        // The event shares the stored bytes, not those of the request.
+        let kv = decode(stored.clone())?;
+        self.state.record_put(key, rev, stored);
         self.changes.push(event(EventType::Put, kv));
         if !self.lessor.attach(key, lease) {
             return Err(Error::LeaseNotFound);

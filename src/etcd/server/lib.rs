@@ -2,12 +2,10 @@
 
 #![forbid(unsafe_code)]
 
-pub mod answer;
+mod answer;
 mod clock;
 mod error;
 pub mod flags;
-#[cfg(any(test, feature = "fuzz"))]
-pub mod fuzz;
 pub mod http;
 pub mod log;
 mod measures;
@@ -16,15 +14,13 @@ mod network;
 mod progress;
 mod raft;
 mod rpc;
-mod rt;
 mod run;
 mod schema;
 pub mod server;
-#[cfg(test)]
-mod testing;
 pub mod tls;
 mod token;
 pub mod transport;
 mod v2_stats;
+pub mod version;
 
-pub use run::{notify_ready, run};
+pub use run::run;

@@ -320,12 +320,17 @@ impl Controller {
         if wanted.is_empty() || annotation(deployment, REVISION) == wanted {
             return Ok(());
         }
-        let mut noted = deployment.clone();
-        object::set_annotation(&mut noted, REVISION, wanted);
+        let patch = json!({"metadata": {"annotations": {REVISION: wanted}}});
         let written = self
             .shared
             .client
-            .update(&self.deployments.resource, &noted, "status")
+            .patch(
+                &self.deployments.resource,
+                object::namespace(deployment),
+                object::name(deployment),
+                "",
+                &patch,
+            )
             .await?;
         self.deployments.observe(&written);
         Ok(())

@@ -212,8 +212,7 @@ fn mistakes_are_named_and_pointed_at() {
         ),
         (
             "object = \"deploy/{{ app }}\"",
-            "restore_order = \"/a\"\nbefore = \"/b\"\nnodes = [\"controlplane\", \"etcd1\"]\n\
-             [cluster]\nkeep_history = true",
+            "restore_order = \"/a\"\nbefore = \"/b\"\nnodes = [\"controlplane\", \"etcd1\"]",
             "lab::unknown-node",
             "[\"controlplane\", \"etcd1\"]",
         ),
@@ -510,8 +509,7 @@ fn errors_neither_hide_nor_cause_others() {
             "{ members = 99999999999999999999 }",
             "out-of-range 99999999999999999999",
         ),
-        ("{ history = '', order = [] }", "cluster ''; path ''"),
-        ("{ history = '/a', order = [] }", "cluster '/a'"),
+        ("{ history = '', order = [] }", "path ''"),
         ("{ file = '', exists = false }", "path ''"),
         ("{ history = [], order = [{}] }", "path []; event {}"),
     ] {

@@ -14,6 +14,4 @@ mod resolve;
 mod tests;
 
 pub use emit::to_string;
-pub use parse::{
-    Document, YamlError, parse_documents, parse_documents_with_lines, parse_one, parse_strict,
-};
+pub use parse::{Document, YamlError, parse_documents, parse_documents_with_lines, parse_one};

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use tokio::sync::mpsc;
 use tokio::time::Instant;
-use tokio_stream::StreamExt as _;
 use tokio_stream::wrappers::ReceiverStream;
 use wire::etcdserverpb as pb;
 
@@ -24,9 +23,7 @@ pub async fn once(client: &Client, id: i64) -> Result<pb::LeaseKeepAliveResponse
     let options = client.options(Retry::Once, None);
     loop {
         let result = async {
-            // etcd's gRPC proxy cancels a stream whose client has stopped sending.
-            let requests =
-                tokio_stream::once(pb::LeaseKeepAliveRequest { id }).chain(tokio_stream::pending());
+            let requests = tokio_stream::once(pb::LeaseKeepAliveRequest { id });
             let mut answers = both_streams(client.any(), PATH, requests, false, &options).await?;
             let answer: Option<pb::LeaseKeepAliveResponse> = next(&mut answers, None).await?;
             answer.ok_or_else(|| RpcError::unavailable("EOF"))

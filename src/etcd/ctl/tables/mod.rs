@@ -1,23 +1,13 @@
 //! The commands and flags of both programs.
 
 mod ctl;
-mod lines;
 mod users;
 mod utl;
 
-use std::sync::LazyLock;
+pub use ctl::ETCDCTL;
+pub use utl::ETCDUTL;
 
-use etcd_line::Line;
-
-use crate::flags::{Flag, Kind, Program};
-
-/// `etcdctl` of the selected release line.
-pub static ETCDCTL: LazyLock<Program> =
-    LazyLock::new(|| lines::in_line(ctl::ETCDCTL, Line::current()));
-
-/// `etcdutl` of the selected release line.
-pub static ETCDUTL: LazyLock<Program> =
-    LazyLock::new(|| lines::in_line(utl::ETCDUTL, Line::current()));
+use crate::flags::{Flag, Kind};
 
 /// `--write-out`, which both programs have.
 const WRITE_OUT: Flag = Flag::new(
@@ -48,23 +38,23 @@ macro_rules! restore_flags {
 }
 use restore_flags;
 
-/// `completion`, with a command for each shell.
+/// `completion`, with a command for each shell that `$run` serves by its name.
 macro_rules! completion {
-    ($program:literal) => {
+    ($program:literal, $run:expr) => {
         Command {
             children: &[
-                completion!(shell $program, "bash"),
-                completion!(shell $program, "fish"),
-                completion!(shell $program, "powershell"),
-                completion!(shell $program, "zsh"),
+                completion!(shell $program, $run, "bash"),
+                completion!(shell $program, $run, "fish"),
+                completion!(shell $program, $run, "powershell"),
+                completion!(shell $program, $run, "zsh"),
             ],
             long: concat!("Prints a tab completion script for ", $program, ". See each subcommand's help for how to install it."),
             ..Command::new("completion", "completion", "Generates shell completion scripts")
         }
     };
-    (shell $program:literal, $shell:literal) => {
+    (shell $program:literal, $run:expr, $shell:literal) => {
         Command {
-            run: Some(crate::command::completion::run),
+            run: Some($run),
             flags: &[Flag::new("no-descriptions", Kind::Bool, "false", "omit descriptions from completions")],
             long: crate::command::completion::about($shell),
             // Upstream sets this only for bash.

@@ -4,8 +4,8 @@ use super::{WRITE_OUT, completion, restore_flags};
 use crate::command as run;
 use crate::flags::{Command, Flag, HelpStyle, Kind, Program};
 
-/// The program in 3.5.
-pub const ETCDUTL: Program = Program {
+/// The program.
+pub static ETCDUTL: Program = Program {
     style: HelpStyle::Cobra,
     root: Command {
         persistent: &[WRITE_OUT],
@@ -54,7 +54,6 @@ const COMMANDS: &[Command] = &[
     },
     Command {
         run: Some(run::utl::hashkv::run),
-        one_argument: Some(&[]),
         flags: &[Flag::new(
             "rev",
             Kind::Int,
@@ -73,7 +72,7 @@ const COMMANDS: &[Command] = &[
             path("data-dir", "data directory (etcd must be stopped)").required(),
             path(
                 "target-version",
-                "storage version to migrate to, such as 3.5",
+                "storage version to migrate to: \"3.5\" or \"3.6\"",
             )
             .required(),
             Flag::new(
@@ -89,7 +88,7 @@ const COMMANDS: &[Command] = &[
             "Changes the storage version of a data directory",
         )
     },
-    completion!("etcdutl"),
+    completion!("etcdutl", run::completion::etcdutl),
     Command {
         run: Some(run::defrag::offline),
         flags: &[Flag::new(
@@ -143,7 +142,7 @@ const COMMANDS: &[Command] = &[
         ..Command::new("snapshot", "snapshot <subcommand>", "Manages snapshots")
     },
     Command {
-        run: Some(run::version::run),
+        run: Some(run::version::etcdutl),
         ..Command::new("version", "version", "Shows the version of etcdutl")
     },
 ];

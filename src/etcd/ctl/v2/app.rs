@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use super::VERSION;
 use super::{
     End, code,
     command::Action,
@@ -10,6 +9,7 @@ use super::{
     help, say,
     tables::{COMMANDS, GLOBAL},
 };
+use crate::version::ETCD as VERSION;
 
 /// A command, or a group of them.
 pub struct Command {

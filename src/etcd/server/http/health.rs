@@ -19,7 +19,6 @@ enum Check {
     DataCorruption,
     SerializableRead,
     LinearizableRead,
-    NonLearner,
 }
 
 impl Check {
@@ -28,7 +27,6 @@ impl Check {
             Self::DataCorruption => "data_corruption",
             Self::SerializableRead => "serializable_read",
             Self::LinearizableRead => "linearizable_read",
-            Self::NonLearner => "non_learner",
         }
     }
 
@@ -46,8 +44,6 @@ impl Check {
                     Ok(())
                 }
             }
-            Self::NonLearner if server.is_learner() => Err("not supported for learner".into()),
-            Self::NonLearner => Ok(()),
             Self::SerializableRead => read(server, true)
                 .await
                 .map_err(|error| format!("range error: {error}")),
@@ -63,8 +59,6 @@ const READYZ: &[Check] = &[
     Check::DataCorruption,
     Check::SerializableRead,
     Check::LinearizableRead,
-    // Since 3.6.
-    Check::NonLearner,
 ];
 
 /// Handles a health request; `None` for any other path.
@@ -76,8 +70,7 @@ pub async fn answer(server: &Server, method: &Method, path: &str, query: &str) -
     let checks = match (kind, rest) {
         ("health", None) => return Some(health(server, method, query, false).await),
         ("livez", _) => LIVEZ,
-        ("readyz", _) if etcd_line::since_3_6() => READYZ,
-        ("readyz", _) => &READYZ[..READYZ.len() - 1],
+        ("readyz", _) => READYZ,
         _ => return None,
     };
     let checks: Vec<Check> = match rest {

@@ -1,13 +1,13 @@
 //! The raft loop's inputs and outputs.
 
-use std::sync::Arc;
+use std::sync::{Arc, mpsc as blocking};
 
 use bytes::Bytes;
 use raft::eraftpb as lib;
 use tokio::sync::{mpsc, oneshot};
 use wire::raftpb as pb;
 
-use super::disk::{Deferred, Job};
+use super::disk::Job;
 use crate::{
     clock::Clock,
     network::Transport,
@@ -22,12 +22,6 @@ pub(crate) enum Event {
     Propose {
         id: u64,
         data: Bytes,
-    },
-    /// A decision of the leader of `term`. It is dropped instead of being queued or forwarded.
-    ProposeAsLeader {
-        id: u64,
-        data: Bytes,
-        term: u64,
     },
     ProposeChange {
         id: u64,
@@ -54,7 +48,7 @@ pub(crate) enum Event {
     },
 }
 
-/// Notifications from the disk thread and the apply task.
+/// Notifications from the disk and apply threads.
 pub(crate) enum Done {
     /// This write and all earlier ones are durable.
     Persisted(u64),
@@ -64,15 +58,14 @@ pub(crate) enum Done {
     Applied(u64),
     /// Apply a configuration change to raft and return the resulting configuration.
     Change {
-        index: u64,
         change: pb::ConfChange,
-        reply: oneshot::Sender<Result<pb::ConfState, String>>,
+        reply: blocking::SyncSender<Result<pb::ConfState, String>>,
     },
     /// A fatal error in the WAL or the state machine.
     Failed(String),
 }
 
-/// Work for the apply task.
+/// Work for the apply thread.
 pub(crate) enum ApplyJob {
     Entries(Vec<lib::Entry>),
     /// A snapshot from the leader, on the disk by now.
@@ -90,9 +83,8 @@ pub(crate) struct RaftStatus {
 
 /// The raft loop's output channels.
 pub(crate) struct Outlets {
-    pub(crate) disk: mpsc::UnboundedSender<Job>,
-    pub(crate) deferred: Deferred,
-    pub(crate) apply: mpsc::UnboundedSender<ApplyJob>,
+    pub(crate) disk: blocking::Sender<Job>,
+    pub(crate) apply: blocking::Sender<ApplyJob>,
     /// (context, index) of read indexes.
     pub(crate) reads: mpsc::UnboundedSender<(u64, u64)>,
     pub(crate) transport: Arc<dyn Transport>,

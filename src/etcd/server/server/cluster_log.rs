@@ -3,7 +3,7 @@
 
 use mvcc::{ConfChanged, Membership};
 
-use super::{Identity, versions::short};
+use super::{Identity, background::short};
 
 fn ids(identity: Identity) -> (String, String) {
     (

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use etcd_line::since_3_6;
 use wire::{
     etcdserverpb::{
         DowngradeRequest, DowngradeResponse, InternalRaftRequest,
@@ -12,7 +11,6 @@ use wire::{
 };
 
 use super::{Caller, EtcdError, Server};
-use crate::rt;
 
 /// A cluster version: major and minor.
 type Version = (i64, i64);
@@ -26,13 +24,6 @@ impl Server {
         match DowngradeAction::try_from(request.action) {
             Ok(DowngradeAction::Validate) => self.downgrade_validate(&request.version).await,
             Ok(DowngradeAction::Enable) => self.downgrade_enable(&request.version).await,
-            // Since 3.6, a failure to cancel is only logged.
-            Ok(DowngradeAction::Cancel) if since_3_6() => {
-                if let Err(error) = self.downgrade_cancel().await {
-                    crate::warn!("etcdserver/v3_server.go:1090", "failed to cancel downgrade", "error" => error.to_string());
-                }
-                Ok(self.downgrade_response())
-            }
             Ok(DowngradeAction::Cancel) => self.downgrade_cancel().await,
             Err(_) => Err(EtcdError::UnknownMethod),
         }
@@ -51,19 +42,10 @@ impl Server {
         if self.membership().downgrade.enabled {
             return Err(EtcdError::DowngradeInProcess);
         }
-        Ok(self.downgrade_response())
-    }
-
-    fn downgrade_response(&self) -> DowngradeResponse {
-        let version = self.cluster_version().unwrap_or_default();
-        DowngradeResponse {
+        Ok(DowngradeResponse {
             header: Some(self.header_at(self.store().revision())),
-            version: if since_3_6() {
-                super::versions::short(&version)
-            } else {
-                version
-            },
-        }
+            version: present,
+        })
     }
 
     async fn downgrade_enable(&self, target: &str) -> Result<DowngradeResponse, EtcdError> {
@@ -93,18 +75,14 @@ impl Server {
         &self,
         set: DowngradeInfoSetRequest,
     ) -> Result<DowngradeResponse, EtcdError> {
-        let until = rt::now() + self.request_timeout();
+        let until = tokio::time::Instant::now() + self.request_timeout();
         let request = InternalRaftRequest {
             downgrade_info_set: Some(set),
             ..Default::default()
         };
         self.propose(&Caller::nobody(), request).await?;
-        if since_3_6() {
-            return Ok(self.downgrade_response());
-        }
         tokio::select! {
-            biased;
-            () = rt::sleep_until(until) => Err(EtcdError::Timeout),
+            () = tokio::time::sleep_until(until) => Err(EtcdError::Timeout),
             () = self.0.stopping.cancelled() => Err(EtcdError::Stopped),
         }
     }
@@ -116,7 +94,7 @@ impl Server {
             return;
         }
         loop {
-            rt::sleep(period).await;
+            tokio::time::sleep(period).await;
             let downgrade = self.membership().downgrade.clone();
             if !self.is_leader() || !downgrade.enabled {
                 continue;
@@ -136,17 +114,30 @@ impl Server {
         }
     }
 
-    /// Whether every member reports this version: as its own since 3.6, as the cluster's before.
+    /// Whether every member says that this is the version of the cluster.
     async fn all_are_at(&self, target: Option<Version>) -> bool {
-        self.member_versions().await.is_some_and(|all| {
-            all.iter().all(|one| {
-                cluster_version(if since_3_6() {
-                    &one.server
-                } else {
-                    &one.cluster
-                }) == target
-            })
-        })
+        if self.cluster_version().as_deref().and_then(cluster_version) != target {
+            return false;
+        }
+        let membership = self.membership();
+        for member in membership.members.values() {
+            if member.id == self.id() {
+                continue;
+            }
+            let mut found = None;
+            for url in &member.peer_urls {
+                let asked = self.0.peers.version(url.clone(), self.request_timeout());
+                found = asked.await.ok();
+                if found.is_some() {
+                    break;
+                }
+            }
+            let at = found.and_then(|versions| cluster_version(&versions.cluster));
+            if at != target {
+                return false;
+            }
+        }
+        true
     }
 }
 

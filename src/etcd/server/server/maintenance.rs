@@ -8,8 +8,7 @@ use std::{
 use mvcc::{Response, Store};
 use wire::etcdserverpb::{self as pb, AlarmType, InternalRaftRequest};
 
-use super::{Caller, EtcdError, Server};
-use crate::rt;
+use super::{Caller, EtcdError, Server, VERSION};
 use crate::{
     measures::{While, measures, timed},
     raft::events::Event,
@@ -27,7 +26,7 @@ impl Server {
         errors.extend(self.0.store.alarms().iter().map(alarm_text));
         pb::StatusResponse {
             header: Some(self.header_at(self.0.store.revision())),
-            version: etcd_line::version().to_owned(),
+            version: VERSION.to_owned(),
             db_size: self.0.store.size_bytes() as i64,
             leader,
             raft_index: progress.committed(),
@@ -36,29 +35,6 @@ impl Server {
             errors,
             db_size_in_use: self.0.store.in_use_bytes() as i64,
             is_learner: self.is_learner(),
-            ..self.status_since_3_6()
-        }
-    }
-
-    fn status_since_3_6(&self) -> pb::StatusResponse {
-        if !etcd_line::since_3_6() {
-            return pb::StatusResponse::default();
-        }
-        let mvcc::Downgrade {
-            enabled,
-            target_version,
-        } = self.membership().downgrade.clone();
-        pb::StatusResponse {
-            storage_version: self.0.store.storage_version().unwrap_or_default(),
-            db_size_quota: match self.0.config.quota_backend_bytes {
-                0 => mvcc::DEFAULT_QUOTA,
-                bytes => bytes,
-            },
-            downgrade_info: Some(pb::DowngradeInfo {
-                enabled,
-                target_version,
-            }),
-            ..Default::default()
         }
     }
 
@@ -82,11 +58,6 @@ impl Server {
             header: Some(self.header_at(current)),
             hash: found.hash,
             compact_revision: found.compact_revision,
-            hash_revision: if etcd_line::since_3_6() {
-                found.revision
-            } else {
-                0
-            },
         })
     }
 
@@ -148,7 +119,7 @@ impl Server {
         let mut lead = self.0.progress.lead.subscribe();
         self.send(Event::TransferLeader { target }).await?;
         let moved = lead.wait_for(|lead| *lead == target);
-        match rt::timeout(self.request_timeout(), moved).await {
+        match tokio::time::timeout(self.request_timeout(), moved).await {
             Ok(Ok(_)) => {
                 crate::info!("etcdserver/server.go:1520", "leadership transfer finished",
                     "local-member-id" => id,
@@ -200,16 +171,13 @@ impl Server {
         // Stop waiting if the target goes down too, as happens when the whole cluster stops.
         let gone = async {
             while transport.active_since(id).is_some() {
-                rt::sleep(Duration::from_millis(20)).await;
+                tokio::time::sleep(Duration::from_millis(20)).await;
             }
         };
         tokio::select! {
-            biased;
             // The others elect someone anyway if this fails.
-            moved = self.move_leader(id) => match moved {
-                // Proposals that arrived meanwhile are still on their way to the new leader.
-                Ok(()) => rt::sleep(Duration::from_millis(self.0.config.heartbeat_ms)).await,
-                Err(error) => self.log_failed_transfer(&error),
+            moved = self.move_leader(id) => if let Err(error) = moved {
+                self.log_failed_transfer(&error);
             },
             () = gone => {}
             () = self.0.stopping.cancelled() => {}
@@ -274,9 +242,6 @@ fn alarm_text(alarm: &pb::AlarmMember) -> String {
     }
     if alarm.alarm != AlarmType::None as i32 {
         text += &format!("alarm:{} ", alarm.alarm().as_str_name());
-    }
-    if etcd_line::since_3_7() {
-        text.pop();
     }
     text
 }

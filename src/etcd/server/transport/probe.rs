@@ -31,8 +31,7 @@ async fn probe(target: Target) {
         &[("To", &to)],
     );
     let mut smoothed = Duration::ZERO;
-    // A new peer gets time to start before it is reported.
-    let mut told = Some(Instant::now());
+    let mut told: Option<Instant> = None;
     loop {
         let started = Instant::now();
         match ask(&target).await {

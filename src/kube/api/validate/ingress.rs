@@ -1,5 +1,7 @@
 //! Validation of Ingresses and their classes. (`pkg/apis/networking/validation`, 1.37.)
 
+use core::net::IpAddr;
+
 use super::field::Field;
 use super::format::{port_name, wildcard_host};
 use super::{dns_label, dns_subdomain, path_segment};
@@ -20,7 +22,7 @@ pub(crate) fn ingress(ingress: &Field<'_>) {
     }
     for rule in &rules {
         let host = rule.at("host");
-        if super::address::sloppy(host.text()).is_some() {
+        if host.text().parse::<IpAddr>().is_ok() {
             host.invalid("must be a DNS name, not an IP address");
         }
         if !host.is_empty() {
@@ -140,7 +142,7 @@ fn reference(reference: &Field<'_>) {
 /// An IngressClass.
 pub(crate) fn class(class: &Field<'_>) {
     let controller = class.at("spec.controller");
-    controller.immutable_typed("s");
+    controller.immutable();
     controller.shorter(250);
     domain_path(&controller);
     let parameters = class.at("spec.parameters");
@@ -170,7 +172,7 @@ pub(crate) fn class(class: &Field<'_>) {
 }
 
 /// A name such as `example.com/ingress-controller`.
-pub(super) fn domain_path(field: &Field<'_>) {
+fn domain_path(field: &Field<'_>) {
     const PATH: &str = "[A-Za-z0-9/\\-._~%!$&'()*+,;=:]+";
     let plain = |c: char| c.is_ascii_alphanumeric() || "/-._~%!$&'()*+,;=:".contains(c);
     if !field.required("") {

@@ -13,8 +13,7 @@ const TICKS: f64 = 100.0;
 /// The whole text.
 pub async fn metrics(context: &Context) -> String {
     let mut out = String::new();
-    let version = component::version();
-    let minor = version.release.minor;
+    let version = kube_api::openapi::VERSION;
     family(
         &mut out,
         "kubernetes_build_info",
@@ -23,7 +22,7 @@ pub async fn metrics(context: &Context) -> String {
     // Writing to a String cannot fail.
     let _ = writeln!(
         out,
-        "kubernetes_build_info{{git_version=\"{version}\",major=\"1\",minor=\"{minor}\"}} 1"
+        "kubernetes_build_info{{git_version=\"{version}\",major=\"1\",minor=\"32\"}} 1"
     );
     family(
         &mut out,

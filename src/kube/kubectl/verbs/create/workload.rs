@@ -115,7 +115,7 @@ async fn deployment(cx: &Cx) -> Outcome {
         "selector": {"matchLabels": labels},
         "strategy": {},
         "template": {
-            "metadata": {"labels": labels},
+            "metadata": {"creationTimestamp": null, "labels": labels},
             "spec": {"containers": containers},
         },
     });
@@ -144,7 +144,7 @@ async fn job(cx: &Cx) -> Outcome {
     if from.is_empty() {
         object["spec"] = json!({
             "template": {
-                "metadata": {},
+                "metadata": {"creationTimestamp": null},
                 "spec": {"containers": [job_container(cx, name)], "restartPolicy": "Never"},
             },
         });
@@ -192,9 +192,9 @@ async fn cronjob(cx: &Cx) -> Outcome {
     let mut object = begin("batch/v1", "CronJob", name);
     object["spec"] = json!({
         "jobTemplate": {
-            "metadata": {"name": name},
+            "metadata": {"creationTimestamp": null, "name": name},
             "spec": {"template": {
-                "metadata": {},
+                "metadata": {"creationTimestamp": null},
                 "spec": {"containers": [job_container(cx, name)], "restartPolicy": restart},
             }},
         },

@@ -1,4 +1,0 @@
-apiVersion: v2
-name: db
-version: 1.0.0
-kubeVersion: ">=1.36.0"

@@ -1,3 +1,0 @@
-replicas: 1
-tag: 7
-size: 1Gi
