@@ -20,9 +20,9 @@ fn applet(name: &OsStr) -> Option<Applet> {
         "apt" | "apt-cache" | "apt-get" => depot::run_apt,
         "crictl" => kubelet::run_crictl,
         "curl" => depot::run_curl,
-        "etcd" => etcd_server::run,
-        "etcdctl" => etcd_ctl::run_etcdctl,
-        "etcdutl" => etcd_ctl::run_etcdutl,
+        "etcd" => |args| in_etcd_line(etcd, args),
+        "etcdctl" => |args| in_etcd_line(etcd_ctl::run_etcdctl, args),
+        "etcdutl" => |args| in_etcd_line(etcd_ctl::run_etcdutl, args),
         "kube-apiserver" => apiserver::run_apiserver,
         "kube-controller-manager" => controllers::run,
         "kube-scheduler" => scheduler::run,
@@ -49,6 +49,23 @@ fn applet(name: &OsStr) -> Option<Applet> {
         "grade-inside" => cli::run_grader,
         _ => return None,
     })
+}
+
+fn etcd(args: Vec<OsString>) -> ExitCode {
+    etcd_proxy::run(&args).unwrap_or_else(|| etcd_server::run(args))
+}
+
+/// Runs one of etcd's programs as the selected release line.
+fn in_etcd_line(run: Applet, args: Vec<OsString>) -> ExitCode {
+    if let Err(error) = etcd_line::select() {
+        eprintln!("kubedrill: {error}");
+        return ExitCode::from(2);
+    }
+    if std::env::var_os(etcd_line::VARIABLE).is_some() {
+        // A release's launcher starts us under the file's name, which `pgrep etcd` would miss.
+        let _ = std::fs::write("/proc/self/comm", args[0].as_encoded_bytes());
+    }
+    run(args)
 }
 
 /// The exit status of a process killed by SIGPIPE, as in `systemctl status etcd | head -4`. Rust's

@@ -16,19 +16,26 @@ use toml::{Table, Value};
 /// `base/net` and `base/testkit`.
 const ARROWS: &[(&str, &[&str])] = &[
     ("base/go", &[]),
+    ("base/etcd_line", &[]),
     ("base/net", &["base/go"]),
     ("base/testkit", &[]),
-    ("etcd/bolt", &[]),
+    ("etcd/vfs", &[]),
+    ("etcd/bolt", &["etcd/vfs"]),
     ("etcd/wire", &[]),
-    ("etcd/wal", &["etcd/wire"]),
-    ("etcd/mvcc", &["etcd/bolt", "etcd/wire"]),
+    ("etcd/wal", &["etcd/vfs", "etcd/wire"]),
+    (
+        "etcd/mvcc",
+        &["base/etcd_line", "etcd/bolt", "etcd/vfs", "etcd/wire"],
+    ),
     (
         "etcd/server",
         &[
             "base/go",
+            "base/etcd_line",
             "base/net",
             "etcd/bolt",
             "etcd/mvcc",
+            "etcd/vfs",
             "etcd/wal",
             "etcd/wire",
         ],
@@ -37,10 +44,21 @@ const ARROWS: &[(&str, &[&str])] = &[
         "etcd/ctl",
         &[
             "base/go",
+            "base/etcd_line",
             "base/net",
             "etcd/bolt",
             "etcd/mvcc",
             "etcd/wal",
+            "etcd/wire",
+        ],
+    ),
+    (
+        "etcd/proxy",
+        &[
+            "base/go",
+            "base/net",
+            "etcd/ctl",
+            "etcd/server",
             "etcd/wire",
         ],
     ),
@@ -65,22 +83,31 @@ const ARROWS: &[(&str, &[&str])] = &[
             "base/net",
             "etcd/wire",
             "kube/api",
+            "kube/client",
             "kube/component",
         ],
     ),
     (
         "kube/kubectl",
-        &["base/go", "base/net", "kube/api", "kube/client"],
-    ),
-    ("node/depot", &[]),
-    ("node/sandbox", &[]),
-    (
-        "node/kubelet",
         &[
             "base/go",
             "base/net",
             "kube/api",
             "kube/client",
+            "kube/component",
+        ],
+    ),
+    ("node/depot", &["base/etcd_line"]),
+    ("node/sandbox", &[]),
+    (
+        "node/kubelet",
+        &[
+            "base/go",
+            "base/etcd_line",
+            "base/net",
+            "kube/api",
+            "kube/client",
+            "kube/component",
             "node/sandbox",
         ],
     ),
@@ -88,6 +115,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         "lab/format",
         &[
             "base/go",
+            "base/etcd_line",
             "etcd/bolt",
             "etcd/wal",
             "kube/api",
@@ -167,6 +195,17 @@ struct Ban {
 const BANS: &[Ban] = &[
     Ban {
         crates: &[
+            "kube/apiserver",
+            "kube/component",
+            "kube/kubectl",
+            "lab/format",
+            "node/kubelet",
+        ],
+        words: &["v1.36", "v1.37"],
+        why: "versions come from the table in kube/api/version.rs",
+    },
+    Ban {
+        crates: &[
             "kube/api",
             "kube/apiserver",
             "kube/client",
@@ -181,6 +220,7 @@ const BANS: &[Ban] = &[
     Ban {
         crates: &[
             "etcd/ctl",
+            "etcd/proxy",
             "etcd/server",
             "kube/api",
             "kube/apiserver",
@@ -207,6 +247,7 @@ const BANS: &[Ban] = &[
     Ban {
         crates: &[
             "etcd/ctl",
+            "etcd/proxy",
             "etcd/server",
             "kube/apiserver",
             "kube/client",
@@ -886,6 +927,46 @@ fn files_are_short() {
     for (name, _) in exceptions {
         if !PathBuf::from(root()).join(name).exists() {
             found.push(format!("{name}: listed in tests/tidy.rs, but gone"));
+        }
+    }
+    none(found);
+}
+
+#[test]
+fn simulated_etcd_code_keeps_to_its_seams() {
+    let simulated = [
+        "mvcc/",
+        "wal/",
+        "server/raft/",
+        "server/server",
+        "server/rpc/watch",
+    ];
+    let bypasses = [
+        "tokio::time",
+        "tokio::spawn",
+        "tokio::task",
+        "thread::spawn",
+        " fs::",
+        "std::fs",
+    ];
+    let mut found = Vec::new();
+    for name in files().iter().filter(|name| !is_for_tests(name)) {
+        if !simulated
+            .iter()
+            .any(|part| name.starts_with(&format!("src/etcd/{part}")))
+        {
+            continue;
+        }
+        for pair in shipped(&text(name)).windows(2) {
+            let ((number, line), (_, next)) = (pair[0], pair[1]);
+            if bypasses.iter().any(|word| line.contains(word)) {
+                found.push(format!("{name}:{number}: use `rt` or `vfs`"));
+            }
+            if line.contains("select!") && next.trim() != "biased;" {
+                found.push(format!(
+                    "{name}:{number}: no seed controls an unbiased `select!`"
+                ));
+            }
         }
     }
     none(found);

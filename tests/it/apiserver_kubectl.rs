@@ -4,6 +4,7 @@
 //! A thread stands in for the kubelet: it reports every scheduled Pod as running, and
 //! finishes deletions.
 
+mod access;
 mod changes;
 mod guards;
 mod kinds;
@@ -131,6 +132,11 @@ impl Cluster {
             &[
                 format!("--kubeconfig={kcm}"),
                 format!("--root-ca-file={ca}"),
+                "--use-service-account-credentials".to_owned(),
+                format!(
+                    "--service-account-private-key-file={}",
+                    cluster.file("sa.key")
+                ),
                 format!("--cluster-signing-cert-file={ca}"),
                 format!("--cluster-signing-key-file={}", cluster.file("ca.key")),
                 NO_HEALTH_PORT.to_owned(),
@@ -226,7 +232,7 @@ impl Cluster {
 
     fn wait_until_ready(&self) {
         self.until("the API server is ready", |c| {
-            c.kubectl("k1.32", &["get", "--raw", "/readyz"])
+            c.kubectl("k1.37", &["get", "--raw", "/readyz"])
                 .status
                 .success()
         });
@@ -289,10 +295,10 @@ impl Cluster {
             "node.yaml",
             &format!("apiVersion: v1\nkind: Node\nmetadata:\n  name: {node}\n"),
         );
-        self.ok("k1.32", &["create", "-f", &file]);
+        self.ok("k1.37", &["create", "-f", &file]);
         let status = r#"{"status":{"allocatable":{"cpu":"2","memory":"4Gi","pods":"110"},"conditions":[{"type":"Ready","status":"True","reason":"KubeletReady"}]}}"#;
         self.ok(
-            "k1.32",
+            "k1.37",
             &[
                 "patch",
                 "node",
@@ -307,7 +313,7 @@ impl Cluster {
         let (conf, home) = (self.file("admin.conf"), self.directory.path().to_path_buf());
         self.kubelet = Some(std::thread::spawn(move || {
             let run = |args: &[&str]| {
-                let mut command = support::peer("k1.32/kubectl");
+                let mut command = support::peer("k1.37/kubectl");
                 command
                     .args(args)
                     .env("KUBECONFIG", &conf)
@@ -506,7 +512,7 @@ fn life_of_a_deployment(version: &str) {
 
 #[test]
 fn kubectl_leads_a_deployment_through_its_life() {
-    life_of_a_deployment("k1.32");
+    life_of_a_deployment("k1.37");
 }
 
 #[test]
@@ -540,12 +546,12 @@ fn refusals_have_the_words_of_the_reference() {
         (vec!["create", "-f", &typed], format!("Error from server (BadRequest): error when creating \"{typed}\": Deployment in version \"v1\" cannot be handled as a Deployment: json: cannot unmarshal string into Go struct field DeploymentSpec.spec.replicas of type int32")),
         (vec!["create", "-f", &other], "The Deployment \"shop\" is invalid: spec.template.metadata.labels: Invalid value: {\"app\":\"x\"}: `selector` does not match template `labels`".to_string()),
     ] {
-        assert_eq!(cluster.err("k1.32", &args), text, "{args:?}");
+        assert_eq!(cluster.err("k1.37", &args), text, "{args:?}");
     }
-    cluster.ok("k1.32", &["cordon", "node01"]);
-    cluster.ok("k1.32", &["run", "stuck", "--image=x"]);
+    cluster.ok("k1.37", &["cordon", "node01"]);
+    cluster.ok("k1.37", &["run", "stuck", "--image=x"]);
     cluster.until("the scheduler says why", |c| {
-        c.ok("k1.32", &["get", "events", "-o", "jsonpath={.items[*].message}"]).contains(
+        c.ok("k1.37", &["get", "events", "-o", "jsonpath={.items[*].message}"]).contains(
             "0/1 nodes are available: 1 node(s) were unschedulable. preemption: 0/1 nodes are available: 1 Preemption is not helpful for scheduling.",
         )
     });
@@ -554,9 +560,9 @@ fn refusals_have_the_words_of_the_reference() {
 #[test]
 fn accounts_have_tokens_and_only_their_rights() {
     let cluster = Cluster::start();
-    cluster.ok("k1.32", &["create", "sa", "robot"]);
+    cluster.ok("k1.37", &["create", "sa", "robot"]);
     cluster.ok(
-        "k1.32",
+        "k1.37",
         &[
             "create",
             "role",
@@ -566,7 +572,7 @@ fn accounts_have_tokens_and_only_their_rights() {
         ],
     );
     cluster.ok(
-        "k1.32",
+        "k1.37",
         &[
             "create",
             "rolebinding",
@@ -575,7 +581,7 @@ fn accounts_have_tokens_and_only_their_rights() {
             "--serviceaccount=default:robot",
         ],
     );
-    let token = cluster.ok("k1.32", &["create", "token", "robot"]);
+    let token = cluster.ok("k1.37", &["create", "token", "robot"]);
     let config = format!(
         "apiVersion: v1\nkind: Config\nclusters: [{{name: k, cluster: {{server: 'https://127.0.0.1:{}', certificate-authority: {}}}}}]\nusers: [{{name: u, user: {{token: {token}}}}}]\ncontexts: [{{name: c, context: {{cluster: k, user: u}}}}]\ncurrent-context: c\n",
         cluster.port,
@@ -584,7 +590,7 @@ fn accounts_have_tokens_and_only_their_rights() {
     cluster.write("robot.conf", &config);
     let robot = |args: &[&str]| {
         cluster
-            .command("k1.32", "robot", args)
+            .command("k1.37", "robot", args)
             .output()
             .expect("kubectl runs")
     };
@@ -594,12 +600,12 @@ fn accounts_have_tokens_and_only_their_rights() {
         String::from_utf8_lossy(&refused.stderr),
         "Error from server (Forbidden): nodes is forbidden: User \"system:serviceaccount:default:robot\" cannot list resource \"nodes\" in API group \"\" at the cluster scope\n"
     );
-    cluster.ok("k1.32", &["delete", "sa", "robot"]);
+    cluster.ok("k1.37", &["delete", "sa", "robot"]);
     cluster.until("the token of a deleted account is no good", |_| {
         String::from_utf8_lossy(&robot(&["get", "pods"]).stderr).contains("Unauthorized")
     });
     let jane = cluster
-        .command("k1.32", "jane", &["auth", "can-i", "list", "pods"])
+        .command("k1.37", "jane", &["auth", "can-i", "list", "pods"])
         .output()
         .expect("kubectl runs");
     assert_eq!(String::from_utf8_lossy(&jane.stdout), "no\n");
@@ -608,7 +614,7 @@ fn accounts_have_tokens_and_only_their_rights() {
 #[test]
 fn a_restored_etcd_is_the_old_world_until_the_api_server_restarts() {
     let mut cluster = Cluster::start();
-    let version = "k1.32";
+    let version = "k1.37";
     cluster.ok(
         version,
         &[

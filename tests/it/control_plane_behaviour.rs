@@ -47,7 +47,7 @@ kubectl apply -f /root/web.yaml >/dev/null
 kubectl create deploy slow --image=nginx --replicas=2 >/dev/null
 kubectl expose deploy slow --port=80 >/dev/null
 for what in deploy/quick deploy/slow ds/agent; do until_ok "kubectl rollout status $what --timeout=10s"; done
-ready() { kubectl get endpoints slow -o jsonpath="{.subsets[0].addresses[*].ip}" | wc -w; }
+ready() { kubectl get endpoints slow -o jsonpath="{.subsets[0].addresses[*].ip}" 2>/dev/null | wc -w; }
 until_ok '[ "$(ready)" = 2 ]'
 where() { kubectl get pods -l app=$1 -o jsonpath='{range .items[*]}{.metadata.name} {.spec.nodeName} {.metadata.deletionTimestamp}{"\n"}{end}'; }
 "#;
@@ -207,7 +207,7 @@ kind: Service
 metadata: {name: agent}
 spec: {selector: {app: agent}, ports: [{port: 80}]}
 END
-behind() { kubectl get endpoints agent -o jsonpath="{.subsets[0].addresses[*].nodeName}" | tr ' ' '\n' | sort | xargs; }
+behind() { kubectl get endpoints agent -o jsonpath="{.subsets[0].addresses[*].nodeName}" 2>/dev/null | tr ' ' '\n' | sort | xargs; }
 agents() {
   until_ok "kubectl get ds agent --no-headers | grep 'agent *$1 *$1 *$1 *$1 *$1 '"
   until_ok "[ \$(behind | wc -w) = $1 ]"

@@ -18,7 +18,7 @@ use testkit::Transcript;
 
 use crate::etcdctl_side_by_side::side::{Context, SIDES, Side};
 use crate::etcdctl_side_by_side::{
-    Member, UNHURRIED, authority, beside, certificate, run_table, wait_for,
+    Member, UNHURRIED, authority, beside, certificate, lines, run_table, wait_for,
 };
 use rows::{CERTIFIED, COMMANDS, POSTS};
 
@@ -176,22 +176,34 @@ pub fn masked(context: &Context, body: &str) -> String {
 
 #[test]
 fn the_gateway_answers_alike() {
-    testkit::compare("etcd/auth-api", SIDES, |side| {
-        let member = Member::start_as(side, &[CHEAP, UNHURRIED]);
-        let context = beside(&member);
-        // A token is requested when it is first needed, and then kept.
-        let mut tokens = BTreeMap::new();
-        let mut seen = Transcript::default();
-        for (user, path, body) in POSTS {
-            let token = tokens.entry(user).or_insert_with(|| match *user {
-                "root" | "ann" => token(member.client, user, user),
-                literal => literal.to_owned(),
-            });
-            let (status, answer) = post(member.client, path, token, body)
-                .unwrap_or_else(|error| panic!("{path} {body}: {error}"));
-            let answer = format!("{status} {}", masked(&context, &answer));
-            seen.add(format!("{user:?} {path} {body}"), answer);
-        }
-        seen
-    });
+    testkit::compare("etcd/auth-api", SIDES, gateway_answers);
+}
+
+#[test]
+fn later_lines_restrict_the_same_requests() {
+    lines::compare("auth-api", &gateway_answers);
+}
+
+#[test]
+fn later_lines_restrict_the_same_commands() {
+    lines::compare_talk("auth-commands", COMMANDS);
+}
+
+fn gateway_answers(side: Side) -> Transcript {
+    let member = Member::start_as(side, &[CHEAP, UNHURRIED]);
+    let context = beside(&member);
+    // A token is requested when it is first needed, and then kept.
+    let mut tokens = BTreeMap::new();
+    let mut seen = Transcript::default();
+    for (user, path, body) in POSTS {
+        let token = tokens.entry(user).or_insert_with(|| match *user {
+            "root" | "ann" => token(member.client, user, user),
+            literal => literal.to_owned(),
+        });
+        let (status, answer) = post(member.client, path, token, body)
+            .unwrap_or_else(|error| panic!("{path} {body}: {error}"));
+        let answer = format!("{status} {}", masked(&context, &answer));
+        seen.add(format!("{user:?} {path} {body}"), answer);
+    }
+    seen
 }

@@ -13,10 +13,12 @@ use std::time::{Duration, Instant};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use etcd_line::Line;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use serde_json::{Value, json};
 
+use crate::etcdctl_side_by_side::side::Side;
 use crate::support::{Home, free_port, program, reference};
 
 /// For an election, a catching up and what follows from them, on a busy machine.
@@ -29,6 +31,9 @@ pub enum Whose {
     Theirs,
     /// The reference's 3.4.
     Old,
+    /// Google's 3.6 or 3.7.
+    TheirsAt(Line),
+    OursAt(Line),
 }
 
 /// The sides of a comparison, in the order that [`testkit::compare`] takes them.
@@ -44,6 +49,14 @@ impl Whose {
         }
     }
 
+    /// The release line; 3.5 stands for 3.4 too.
+    pub fn line(self) -> Line {
+        match self {
+            Self::TheirsAt(line) | Self::OursAt(line) => line,
+            _ => Line::V3_5,
+        }
+    }
+
     pub fn etcd(self) -> Command {
         let mut command = match self {
             Whose::Ours => {
@@ -52,6 +65,8 @@ impl Whose {
                 command
             }
             Whose::Theirs => Command::new(reference("3.5/etcd")),
+            Whose::TheirsAt(line) => Side::TheirsAt(line).program("etcd"),
+            Whose::OursAt(line) => Side::OursAt(line).program("etcd"),
             Whose::Old => Command::new(reference("3.4/etcd")),
         };
         for (name, _) in std::env::vars_os() {

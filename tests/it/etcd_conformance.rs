@@ -26,6 +26,7 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use etcd_line::Line;
 use serde_json::Value;
 use testkit::Transcript;
 
@@ -138,7 +139,10 @@ impl Side {
     fn start(whose: Whose, members: usize, secure: bool) -> Self {
         let plan = Plan {
             secure,
-            flags: &["--experimental-watch-progress-notify-interval=1s"],
+            flags: match whose.line() {
+                Line::V3_5 => &["--experimental-watch-progress-notify-interval=1s"],
+                _ => &["--watch-progress-notify-interval=1s"],
+            },
         };
         let cluster = Cluster::start(&vec![whose; members], &plan);
         let endpoints = (0..members).map(|at| cluster.endpoint(at)).collect();
@@ -167,8 +171,16 @@ impl Side {
         // What is written next needs the version that the cluster agrees upon.
         eventually("the version of the cluster", || {
             let version = side.ask(0, "GET", "/version", "")?;
-            let text = version.json()["etcdcluster"].to_string();
-            (text == "\"3.5.0\"").then_some(()).ok_or(text)
+            // The storage version follows it.
+            let field = if whose.line() == Line::V3_5 {
+                "etcdcluster"
+            } else {
+                "storage"
+            };
+            let text = version.json()[field].to_string();
+            (text == format!("\"{}.0\"", whose.line().name()))
+                .then_some(())
+                .ok_or(text)
         });
         side
     }
@@ -431,6 +443,19 @@ fn three_members_over_http() {
 #[test]
 fn three_members_over_https() {
     compare(3, true);
+}
+
+#[test]
+fn later_lines_answer_the_same() {
+    for line in [Line::V3_6, Line::V3_7] {
+        let sides = [Whose::TheirsAt(line), Whose::OursAt(line)];
+        testkit::built::compare(&format!("etcd-{}/api", line.name()), sides, |whose| {
+            let mut side = Side::start(whose, 1, false);
+            // Go's protobuf adds spaces or not, depending on the build.
+            let mut run = |row: &Row<'_>| side.run(row).replace(", ", ",").replace("  ", " ");
+            rows().iter().map(|row| (row.line, run(row))).collect()
+        });
+    }
 }
 
 /// The row that is left out above: whoever was asked, all members refuse all of it.

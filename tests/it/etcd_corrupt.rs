@@ -303,3 +303,73 @@ fn the_initial_check_passes_over_peers_that_can_not_tell() {
     });
     seen.assert_contains("required revision is a future revision");
 }
+
+/// In live mode, the follower is the other implementation.
+#[test]
+fn compaction_hashes_are_compared() {
+    let seen = testkit::compare("etcd/corrupt-compaction-hashes", SIDES, |whose| {
+        let flags = &[
+            "--experimental-compact-hash-check-enabled",
+            "--experimental-compact-hash-check-time=200ms",
+            "--heartbeat-interval=50",
+            "--election-timeout=500",
+        ];
+        let other = if whose == Whose::Ours {
+            Whose::peer()
+        } else {
+            Whose::Ours
+        };
+        let mut cluster = Cluster::start(
+            &[whose, other],
+            &Plan {
+                flags,
+                ..Plan::default()
+            },
+        );
+        let mut seen = Transcript::default();
+        let mut compact = |cluster: &Cluster, revision: i64, message: &str| {
+            let request = json!({"revision": revision, "physical": true});
+            cluster
+                .endpoint(0)
+                .post("/v3/kv/compaction", &request)
+                .expect("a compaction");
+            seen.add(
+                format!("compact {revision}"),
+                eventually(message, || {
+                    cluster.lead(0);
+                    let log = cluster.log(0);
+                    let line = log.lines().find(|line| line.contains(message));
+                    let mut record: serde_json::Map<String, Value> =
+                        serde_json::from_str(line.unwrap_or_default())
+                            .map_err(|_| cluster.logs())?;
+                    record.retain(|name, _| {
+                        !matches!(name.as_str(), "ts" | "follower-peer-id" | "stacktrace")
+                    });
+                    Ok(Value::from(record))
+                }),
+            );
+        };
+        for value in ["1", "2", TRUE, "3"] {
+            cluster.endpoint(0).put("a", value).expect("a put");
+        }
+        compact(&cluster, 3, "successfully checked hash on whole cluster");
+        cluster.expect_equal();
+        cluster.stop(1);
+        falsify(&cluster.dir(1).join("member/snap/db"));
+        cluster.run(1);
+        cluster.settle();
+        compact(&cluster, 5, "failed compaction hash check");
+        seen.add(
+            "alarms",
+            eventually("the alarm", || {
+                let answer = cluster
+                    .endpoint(0)
+                    .post("/v3/maintenance/alarm", &json!({}))
+                    .unwrap_or_default();
+                answer.get("alarms").cloned().ok_or_else(|| cluster.logs())
+            }),
+        );
+        seen
+    });
+    seen.assert_contains("CORRUPT");
+}

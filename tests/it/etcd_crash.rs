@@ -49,11 +49,12 @@ impl Dice {
 
 /// Writes new keys through whichever member answers until told to stop; returns the
 /// keys that were acknowledged. What is lost with a leader is not waited for.
-fn write(
+pub fn write(
     writer: usize,
     members: &[Endpoint],
     stop: &AtomicBool,
     count: &AtomicUsize,
+    pause: Duration,
 ) -> Vec<String> {
     const LIMIT: Duration = Duration::from_millis(300);
     let mut acknowledged = Vec::new();
@@ -67,6 +68,7 @@ fn write(
             Ok(_) => {
                 acknowledged.push(key);
                 count.fetch_add(1, Ordering::SeqCst);
+                thread::sleep(pause);
             }
             Err(_) => thread::sleep(Duration::from_millis(10)),
         }
@@ -140,7 +142,7 @@ fn members_killed_under_load_lose_nothing() {
         let writers: Vec<_> = (0..WRITERS)
             .map(|writer| {
                 let (members, stop, count) = (&members, &stop, &count);
-                scope.spawn(move || write(writer, members, stop, count))
+                scope.spawn(move || write(writer, members, stop, count, Duration::ZERO))
             })
             .collect();
         // Writers stop whatever happens here.
@@ -167,7 +169,7 @@ fn members_killed_under_load_lose_nothing() {
 }
 
 /// A member has every acknowledged key.
-fn expect_all(cluster: &Cluster, at: usize, acknowledged: &[String]) {
+pub fn expect_all(cluster: &Cluster, at: usize, acknowledged: &[String]) {
     let all = json!({"key": base64("0"), "range_end": base64("9"), "keys_only": true});
     let range = eventually("all keys", || {
         cluster

@@ -8,6 +8,7 @@ use std::process::Output;
 use serde_json::Value;
 use testkit::Transcript;
 
+use crate::etcdctl_side_by_side::lines;
 use crate::etcdctl_side_by_side::side::Side;
 
 /// Flags that the reference knows and does not tell in its help.
@@ -243,4 +244,81 @@ fn files(flags: Vec<&str>) -> Vec<String> {
 fn every_key_of_the_file_is_known() {
     let theirs = compare("etcd/config-keys", files, knows, |_, _, _| false);
     assert!(theirs.count("known") > 80, "{theirs}");
+}
+
+/// The headings, flags, defaults and feature gates in the help.
+fn outline(side: Side) -> Vec<String> {
+    let help = etcd(side, &["--help".into()], None);
+    let text = String::from_utf8_lossy(&help.stdout);
+    let is_heading = |line: &str| line.ends_with(':') && !line.starts_with(' ');
+    let kept = text.lines().filter(|line| {
+        line.starts_with("  --") || line.contains("=true|false") || is_heading(line)
+    });
+    // The help of 3.7 still lists two flags that it has removed.
+    let is_stale = |line: &str| {
+        side == Side::TheirsAt(etcd_line::Line::V3_7)
+            && matches!(line.trim(), "--discovery ''" | "--discovery-proxy ''")
+    };
+    kept.filter(|line| !is_stale(line))
+        .map(|line| line.trim_end().to_owned())
+        .collect()
+}
+
+#[test]
+fn the_help_has_the_same_outline() {
+    testkit::compare("etcd/help", [Side::Theirs, Side::Ours], |side| {
+        Transcript::of("--help", outline(side).join("\n"))
+    });
+}
+
+/// Flags that 3.6 or 3.7 added, changed or removed.
+const CHANGED: &str = "--enable-v2
+--proxy=on
+--experimental-enable-v2v3=x
+--experimental-initial-corrupt-check=true
+--experimental-watch-progress-notify-interval=5s
+--experimental-corrupt-check-time=1s --corrupt-check-time=1s
+--experimental-initial-corrupt-check --feature-gates=InitialCorruptCheck=false
+--initial-corrupt-check
+--watch-progress-notify-interval=5
+--snapshot-catchup-entries=-1
+--max-learners=x
+--discovery=
+--discovery-proxy=
+--discovery-dial-timeout=x
+--discovery-fallback=proxy
+--v2-deprecation=not-yet
+--v2-deprecation=write-only-skip-check
+--log-format=xml
+--auto-compaction-mode=
+--compact-hash-check-time=0s
+--feature-gates=InitialCorruptCheck
+--feature-gates=InitialCorruptCheck=maybe
+--feature-gates=Nonsense=true
+--feature-gates=PriorityRequest=true
+--feature-gates=LeaseCheckpointPersist=true
+--feature-gates=LeaseCheckpoint=true --feature-gates=LeaseCheckpointPersist=true
+--feature-gates=AllAlpha=true,LeaseCheckpoint=false
+stray";
+
+#[test]
+fn later_lines_read_the_same_flags() {
+    lines::compare("flags", &|side| {
+        let mut seen = Transcript::of("--help", outline(side).join("\n"));
+        for row in CHANGED.lines() {
+            // This is checked last, and stops a server that has accepted the rest.
+            let words = ["--tls-min-version=!"].into_iter().chain(row.split(' '));
+            let output = etcd(side, &words.map(String::from).collect::<Vec<_>>(), None);
+            let error = notes(&output).into_iter().find_map(|(_, _, error)| error);
+            let error = error.unwrap_or_else(|| first_line(&output));
+            seen.add(row, format!("{}\n{error}", status(&output)));
+        }
+        let keys = "enable-v2 feature-gates log-format max-learners snapshot-catchup-entries \
+            corrupt-check-time experimental-corrupt-check-time discovery-token \
+            peer-skip-client-san-verification experimental-peer-skip-client-san-verification";
+        for key in keys.split(' ') {
+            seen.add(key, knows(side, &format!("{key}: {NESTED}\n")));
+        }
+        seen
+    });
 }

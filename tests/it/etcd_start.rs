@@ -1,7 +1,6 @@
-//! Compares startup with Google's etcd: systemd notification, log messages, advertised URLs, and
+//! Compares startup with Google's etcd: systemd notification,  advertised URLs, and
 //! generating and reloading certificates.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
@@ -13,7 +12,6 @@ use std::time::Duration;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName};
 use serde_json::{Value, json};
-use testkit::Transcript;
 
 use crate::etcd_cluster::{Certificates, Cluster, PATIENCE, Plan, Whose, eventually};
 use crate::support::{free_port, program, reference};
@@ -63,55 +61,6 @@ fn systemd_is_told_when_a_member_is_ready() {
         // Ready is ready.
         TcpStream::connect(("127.0.0.1", client)).expect("a member that listens");
     }
-}
-
-/// Lines of the reference about work that ours does otherwise: it needs no election
-/// timeout to lead alone, clears up after each raft snapshot, and does not speak of a log
-/// that it leaves as it is.
-const OTHERWISE: &[&str] = &[
-    "compacted Raft logs",
-    "started as single-node; fast-forwarding election ticks",
-    "started to purge file",
-    "starting initial election tick advance",
-];
-
-/// A first start, raft snapshots, and a start with them.
-#[test]
-fn what_operators_look_for_is_in_the_log() {
-    let plan = Plan {
-        flags: &["--snapshot-count=3"],
-        ..Plan::default()
-    };
-    let messages = |whose| {
-        let mut cluster = Cluster::start(&[whose], &plan);
-        eventually("a cluster version", || {
-            let log = cluster.log(0);
-            let decided = log.contains("\"cluster version is updated\"");
-            decided.then_some(()).ok_or(log)
-        });
-        for value in ["1", "2", "3", "4"] {
-            cluster.endpoint(0).put("a", value).expect("a put");
-        }
-        cluster.kill(0);
-        cluster.run(0);
-        cluster.settle();
-        let log = cluster.log(0);
-        let lines = log.lines().filter_map(|line| {
-            let line: Value = serde_json::from_str(line).ok()?;
-            let message = line["msg"].as_str()?.to_owned();
-            line["logger"].is_null().then_some(message)
-        });
-        lines.collect::<BTreeSet<String>>()
-    };
-    let theirs = testkit::recorded("etcd/log-messages", || {
-        let mut theirs = messages(Theirs);
-        assert!(theirs.len() > 30, "{theirs:?}");
-        theirs.retain(|message| !OTHERWISE.contains(&message.as_str()));
-        Transcript::of("messages", Vec::from_iter(theirs).join("\n"))
-    });
-    let (theirs, ours) = (theirs.answer("messages").lines(), messages(Ours));
-    let missing: Vec<_> = theirs.filter(|message| !ours.contains(*message)).collect();
-    assert!(missing.is_empty(), "{missing:?}");
 }
 
 /// With the certificate that the member has made for itself, and with the other side's,

@@ -9,6 +9,7 @@
 
 mod changes;
 mod every;
+pub mod lines;
 mod offline;
 mod rows;
 mod shells;

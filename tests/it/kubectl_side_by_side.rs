@@ -1,4 +1,4 @@
-//! Our `kubectl` against Google's 1.32, live or recorded: the same command lines must give
+//! Our `kubectl` against Google's 1.37, live or recorded: the same command lines must give
 //! the same standard output, standard error and exit status.
 //!
 //! Each side gets its own instance of our API server, so rows may change objects. Ages, UIDs,
@@ -6,7 +6,11 @@
 //! command line and, after `<<<`, its standard input, with `\n` for line breaks. `NS` is the
 //! name of a namespace or node. A row that starts with `+` is setup, always run by our kubectl.
 
+mod clients;
+mod coverage;
 mod describe;
+mod masks;
+mod proxy;
 
 use std::fs;
 use std::path::Path;
@@ -14,6 +18,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use base64::Engine as _;
+use masks::{is_age, mask, mask_dates, mask_word};
 use testkit::{Transcript, reference};
 
 use crate::etcdctl_side_by_side::side::{SIDES, Side};
@@ -39,7 +44,8 @@ impl Drop for Server {
     }
 }
 
-fn certificates(dir: &Path) {
+/// Writes `ca.crt`, the key pairs `apiserver` and `admin`, and `sa.key` with `sa.pub`.
+pub fn certificates(dir: &Path) {
     use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
     let named = |name: &str, organization: Option<&str>| {
         let mut params =
@@ -126,7 +132,7 @@ impl Server {
             processes: vec![etcd, api],
         };
         let deadline = Instant::now() + Duration::from_secs(30);
-        while server.run(Side::Ours, "get ns default", None).2 != Some(0) {
+        while server.run(Side::Ours, "get --raw /readyz", None).2 != Some(0) {
             assert!(
                 Instant::now() < deadline,
                 "the API server did not come up within 30 s"
@@ -153,32 +159,62 @@ impl Server {
             .replace(&format!(":{}", self.port), ":SECURE")
     }
 
-    fn raw(&self, side: Side, line: &str, input: Option<&str>) -> (String, String, Option<i32>) {
-        let words = words(line);
-        let command = match side {
-            Side::Theirs => Command::new(reference("k1.32/kubectl")),
-            Side::Ours => {
-                let mut command = Command::new(env!("CARGO_BIN_EXE_kubedrill"));
-                command.arg("kubectl");
-                command
-            }
-        };
-        let input = input.unwrap_or_default().replace("\\n", "\n");
-        let output = assert_cmd::Command::from_std(command)
-            .args(words.iter().map(|word| word.replace("NS", NAME)))
-            .env("KUBECONFIG", self.dir.path().join("config"))
-            .env("HOME", self.dir.path())
+    /// Adds a row's arguments and environment to a client's command.
+    fn prepare(&self, mut command: Command, line: &str) -> Command {
+        let dir = self.dir.path();
+        command
+            .env("KUBECONFIG", dir.join("config"))
+            .env("HOME", dir)
             .env("KUBE_EDITOR", "sed -i s/nginx:./nginx:9/")
-            .current_dir(self.dir.path())
             .env("TZ", "UTC")
+            .env_remove("KUBERC")
+            .env_remove("KUBECTL_EXTERNAL_DIFF")
+            .current_dir(dir);
+        for word in words(line) {
+            match word.as_str() {
+                "PATH=DIR" => command.env("PATH", dir),
+                word => command.arg(word.replace("NS", NAME)),
+            };
+        }
+        command
+    }
+
+    fn raw(&self, side: Side, line: &str, input: Option<&str>) -> (String, String, Option<i32>) {
+        self.output(kubectl(side), line, input)
+    }
+
+    fn output(
+        &self,
+        program: Command,
+        line: &str,
+        input: Option<&str>,
+    ) -> (String, String, Option<i32>) {
+        let input = input.unwrap_or_default().replace("\\n", "\n");
+        let output = assert_cmd::Command::from_std(self.prepare(program, line))
             .write_stdin(input.replace("NS", NAME))
+            .timeout(Duration::from_secs(120))
             .output()
-            .expect("kubectl runs");
+            .expect("the client runs");
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         (
             text(&output.stdout),
             text(&output.stderr),
             output.status.code(),
+        )
+    }
+
+    /// Replaces `UID(TYPE/NAME)` with that object's UID.
+    fn with_uid(&self, input: &str) -> String {
+        let Some((object, _)) = input
+            .split_once("UID(")
+            .and_then(|(_, rest)| rest.split_once(')'))
+        else {
+            return input.to_owned();
+        };
+        let line = format!("get {object} -o jsonpath={{.metadata.uid}}");
+        input.replace(
+            &format!("UID({object})"),
+            &self.raw(Side::Ours, &line, None).0,
         )
     }
 
@@ -192,6 +228,8 @@ impl Server {
             let (line, input) = row
                 .split_once(" <<< ")
                 .map_or((row, None), |(line, input)| (line, Some(input)));
+            let input = input.map(|input| self.with_uid(input));
+            let input = input.as_deref();
             if let Some(setup) = line.strip_prefix('+') {
                 let (_, err, code) = self.run(Side::Ours, setup, input);
                 assert_eq!(code, Some(0), "{row}: {err}");
@@ -205,10 +243,28 @@ impl Server {
     }
 }
 
+fn kubectl(side: Side) -> Command {
+    match side {
+        Side::Theirs => Command::new(reference("k1.37/kubectl")),
+        _ => {
+            let mut command = Command::new(env!("CARGO_BIN_EXE_kubedrill"));
+            command.arg("kubectl");
+            command
+        }
+    }
+}
+
+/// The directory of the tables, relative to the package, where Cargo runs tests.
+const DATA: &str = "tests/it/kubectl_side_by_side";
+
+fn read(file: &str) -> String {
+    fs::read_to_string(Path::new(DATA).join(file)).expect(file)
+}
+
 /// Compares a table, for which each side gets a new server.
-fn compare(name: &str, start: fn() -> Server, rows: &str) {
+fn compare(name: &str, start: fn() -> Server) {
     testkit::compare(&format!("kubectl/{name}"), SIDES, |side| {
-        start().answers(side, rows)
+        start().answers(side, &read(&format!("{name}.rows")))
     });
 }
 
@@ -239,165 +295,6 @@ fn words(line: &str) -> Vec<String> {
     words
 }
 
-/// `5s`, `2m10s`, `3d4h`
-fn is_age(word: &str) -> bool {
-    let mut digits = 0;
-    let mut units = 0;
-    for c in word.chars() {
-        match c {
-            '0'..='9' => digits += 1,
-            's' | 'm' | 'h' | 'd' | 'y' if digits > 0 => {
-                digits = 0;
-                units += 1;
-            }
-            _ => return false,
-        }
-    }
-    units > 0 && digits == 0
-}
-
-fn is_uid(word: &str) -> bool {
-    word.len() == 36
-        && word.chars().enumerate().all(|(i, c)| {
-            if matches!(i, 8 | 13 | 18 | 23) {
-                c == '-'
-            } else {
-                c.is_ascii_hexdigit()
-            }
-        })
-}
-
-fn is_time(word: &str) -> bool {
-    word.len() >= 20
-        && word.ends_with('Z')
-        && word.as_bytes()[4] == b'-'
-        && word.as_bytes()[10] == b'T'
-}
-
-fn mask_word(word: &str) -> Option<String> {
-    if is_age(word) {
-        // An age that grows by a digit between the two is no difference.
-        return Some("#".to_owned());
-    }
-    if is_uid(word) {
-        return Some("UID".to_owned());
-    }
-    if is_time(word) || is_clock(word) {
-        return Some("TIME".to_owned());
-    }
-    // 10.96.0.0/12, the range of services.
-    let octets: Vec<u8> = word
-        .split('.')
-        .filter_map(|part| part.parse().ok())
-        .collect();
-    if matches!(octets[..], [10, 96..=111, _, _]) {
-        return Some("IP".to_owned());
-    }
-    if word.starts_with("kube-api-access-") {
-        return Some("kube-api-access-#".to_owned());
-    }
-    let port = word
-        .parse::<u32>()
-        .is_ok_and(|n| (30000..32768).contains(&n));
-    port.then(|| "PORT".to_owned())
-}
-
-/// `23:59:59`, as `describe` has it after the date.
-fn is_clock(word: &str) -> bool {
-    let two_digits = |part: &str| part.len() == 2 && part.bytes().all(|b| b.is_ascii_digit());
-    word.split(':').count() == 3 && word.split(':').all(two_digits)
-}
-
-/// A log line without its time and process: `W1218 17:30:00.000000    123 `.
-fn unstamped(line: &str) -> &str {
-    let day = line.get(1..5).unwrap_or_default();
-    let is_log = line.starts_with(['I', 'W', 'E', 'F'])
-        && day.len() == 4
-        && day.bytes().all(|b| b.is_ascii_digit())
-        && line.get(5..6) == Some(" ");
-    match line.split_once("] ") {
-        Some((head, _)) if is_log => &line[head.rfind(' ').unwrap_or(0)..],
-        _ => line,
-    }
-}
-
-/// Replaces what may differ between two runs.
-fn mask(text: &str) -> String {
-    let text = mask_dates(&text.replace(NAME, "NS")).replace("linux/arm64", "linux/amd64");
-    let mut out = String::new();
-    for line in text.split_inclusive('\n') {
-        let line = unstamped(line);
-        let mut masked = String::new();
-        let mut rest = line;
-        while !rest.is_empty() {
-            let inside = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | ':' | '+');
-            let end = rest.find(|c| !inside(c)).unwrap_or(rest.len());
-            if end == 0 {
-                let c = rest.chars().next().unwrap_or_default();
-                masked.push(c);
-                rest = &rest[c.len_utf8()..];
-                continue;
-            }
-            let word = &rest[..end];
-            match mask_word(word) {
-                // In a table, an age keeps its width, so that the padding after it doesn't vary.
-                Some(mask) if is_age(word) && rest[end..].starts_with("  ") => {
-                    masked += &format!("{mask:end$}")
-                }
-                Some(mask) => masked.push_str(&mask),
-                None => masked.push_str(word),
-            }
-            rest = &rest[end..];
-        }
-        // Versions grow.
-        if masked.contains("resourceVersion") {
-            masked = digits_gone(&masked);
-        }
-        out.push_str(&masked);
-    }
-    // Addresses are longer or shorter, and so is what pads them.
-    if out.contains("IP ") || out.contains("PORT") {
-        let lines = out
-            .lines()
-            .map(|line| line.split_whitespace().collect::<Vec<_>>().join(" "));
-        return lines.collect::<Vec<_>>().join("\n");
-    }
-    out
-}
-
-/// Masks times such as `Fri, 25 Dec 2026 10:00:00 +0000`, except the fixed ones in the test
-/// data, which are all before 2025.
-fn mask_dates(text: &str) -> String {
-    const LENGTH: usize = "Fri, 25 Dec 2026 10:00:00 +0000".len();
-    let parts = text.split_inclusive(" +0000").map(|part| {
-        match part.split_at_checked(part.len().wrapping_sub(LENGTH)) {
-            Some((before, date))
-                if date.ends_with(" +0000")
-                    && date.get(3..5) == Some(", ")
-                    && date.get(12..16) >= Some("2025") =>
-            {
-                format!("{before}DATE")
-            }
-            _ => part.to_owned(),
-        }
-    });
-    parts.collect()
-}
-
-fn digits_gone(line: &str) -> String {
-    let mut out = String::new();
-    for c in line.chars() {
-        if c.is_ascii_digit() {
-            if !out.ends_with('#') {
-                out.push('#');
-            }
-        } else {
-            out.push(c);
-        }
-    }
-    out
-}
-
 const WEB: &str = include_str!("kubectl_side_by_side/web.yaml");
 
 fn server_with_files() -> Server {
@@ -422,6 +319,11 @@ fn server_with_files() -> Server {
     write("nokind.yaml", "a: 1\n");
     write("noyaml.yaml", "a: 1\nb: c: d\n");
     write("empty.yaml", "");
+    write("columns.txt", "NAME KIND\n.metadata.name .kind\n");
+    write("path.txt", "{.kind}");
+    write("template.txt", "{{.kind}}");
+    write("kubectl-version", "");
+    std::os::unix::fs::symlink("/bin/sh", dir.join("kubectl-my_shell")).expect("a link");
     write(
         "elsewhere.yaml",
         "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: x, namespace: other}\n",
@@ -431,36 +333,25 @@ fn server_with_files() -> Server {
 
 #[test]
 fn objects_by_command_line() {
-    compare(
-        "objects",
-        server_with_files,
-        include_str!("kubectl_side_by_side/objects.rows"),
-    );
+    compare("objects", server_with_files);
 }
 
 #[test]
 fn objects_by_file() {
-    compare(
-        "files",
-        server_with_files,
-        include_str!("kubectl_side_by_side/files.rows"),
-    );
+    compare("files", server_with_files);
 }
 
 #[test]
 fn words_are_completed() {
-    compare(
-        "completion",
-        Server::start,
-        include_str!("kubectl_side_by_side/completion.rows"),
-    );
+    compare("completion", Server::start);
 }
 
 #[test]
 fn generators_need_no_server() {
-    compare(
-        "generators",
-        server_with_files,
-        include_str!("kubectl_side_by_side/generators.rows"),
-    );
+    compare("generators", server_with_files);
+}
+
+#[test]
+fn other_verbs_and_formats() {
+    compare("verbs", server_with_files);
 }

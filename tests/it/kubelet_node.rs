@@ -4,6 +4,7 @@
 mod crictl;
 mod probes;
 mod settings;
+mod versions;
 
 use std::{
     io::{Read, Seek, Write},
@@ -258,7 +259,7 @@ const WAYS_FROM_ETCD: [(&str, &str, &str); 6] = [
     (
         "file",
         "s#--etcd-certfile=.*#--etcd-certfile=/etc/kubernetes/pki/nope.crt#",
-        "\"command failed\" err=\"open /etc/kubernetes/pki/nope.crt: no such file or \
+        "\"command failed\" err=\"error creating storage factory: open /etc/kubernetes/pki/nope.crt: no such file or \
          directory\"",
     ),
     (
@@ -398,8 +399,8 @@ fn crictl_and_kubectl_reach_into_containers() {
     has(
         "kubeadm",
         &[
-            "v1.32.",
-            "upload-config --config your-config.yaml' to re-upload it.\n\nCERTIFICATE ",
+            "v1.37.",
+            "upload-config kubeadm --config your-config-file' to re-upload it.\n\nCERTIFICATE ",
             "364d",
             "etcd-ca",
             "EXTERNALLY MANAGED",

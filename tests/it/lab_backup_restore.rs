@@ -36,7 +36,7 @@ fn etcdutl_solves_it() {
 const GOOGLES_CLIENTS: [(&str, &str); 3] = [
     ("--etcdctl", "3.5/etcdctl"),
     ("--etcdutl", "3.5/etcdutl"),
-    ("--kubectl", "k1.32/kubectl"),
+    ("--kubectl", "k1.37/kubectl"),
 ];
 
 #[test]

@@ -1,6 +1,7 @@
 //! Integration tests that span several crates: the program as people use it, compared with Google's
 //! programs, run in namespaces, interrupted and killed.
 
+mod apiserver_conformance;
 mod apiserver_kubectl;
 mod book_commands;
 mod control_plane_behaviour;
@@ -11,10 +12,17 @@ mod etcd_corrupt;
 mod etcd_crash;
 mod etcd_crossing;
 mod etcd_data_dir;
+mod etcd_discovery;
+mod etcd_features;
 mod etcd_flags;
 mod etcd_health;
+mod etcd_hostile;
+mod etcd_lines;
+mod etcd_log;
 mod etcd_metrics;
 mod etcd_mixed;
+mod etcd_process;
+mod etcd_proxy;
 mod etcd_start;
 mod etcdctl_side_by_side;
 mod kube_flags;
@@ -29,6 +37,7 @@ mod lab_many;
 mod lab_mistakes;
 mod lab_progress;
 mod lab_submissions;
+mod name_server;
 mod node_tools;
 mod node_units;
 mod node_words;

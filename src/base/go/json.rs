@@ -1,4 +1,8 @@
-//! JSON as Go's `encoding/json` writes it.
+//! JSON as Go's `encoding/json` reads and writes it.
+
+mod parse;
+
+pub use parse::{MAX_DEPTH, OnKey, depth, parse, type_name};
 
 use crate::fmt::exponent;
 use serde_json::{Number, Value};

@@ -28,7 +28,7 @@ impl Address {
     }
 
     /// The name that the server's certificate must have; for a socket, its file name.
-    fn host(&self) -> &str {
+    pub(crate) fn host(&self) -> &str {
         match self {
             Self::Tcp(address) => split_host_port(address).map_or(address, |(host, _)| host),
             Self::Unix(path) => path.rsplit('/').next().unwrap_or(path),

@@ -8,6 +8,7 @@
 #![forbid(unsafe_code)]
 
 mod dial;
+pub mod dns;
 mod error;
 pub mod http;
 pub mod tls;

@@ -12,7 +12,7 @@ use crate::reference::{Mode, fixture, mode, record_command};
 #[track_caller]
 pub fn reference_directory(name: &str, make: &dyn Fn(&Path)) -> TempDir {
     match mode() {
-        Mode::Live => fresh(make),
+        Mode::Live | Mode::Built => fresh(make),
         Mode::Recorded | Mode::Record => archived_directory(name, make),
     }
 }

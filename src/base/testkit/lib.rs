@@ -3,6 +3,8 @@
 #![forbid(unsafe_code)]
 
 mod archive;
+pub mod built;
+pub mod fuzz;
 mod recording;
 mod reference;
 mod transcript;

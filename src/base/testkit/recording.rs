@@ -40,6 +40,11 @@ pub fn compare_masked<S>(
 #[track_caller]
 pub fn check(name: &str, theirs: Option<Transcript>, ours: &Transcript) {
     let theirs = recorded(name, || theirs.expect("the reference's answers"));
+    assert_equal(name, &theirs, ours);
+}
+
+#[track_caller]
+pub(crate) fn assert_equal(name: &str, theirs: &Transcript, ours: &Transcript) {
     if let Some(differences) = theirs.differences(ours, ["theirs", "ours"]) {
         panic!(
             "fixtures/{name}.txt: {differences}\nIf the questions or their setup changed, run `{}`",
@@ -65,7 +70,7 @@ pub fn expected(name: &str) -> Option<Transcript> {
 }
 
 #[track_caller]
-fn load(name: &str, live: Option<Transcript>) -> Transcript {
+pub(crate) fn load(name: &str, live: Option<Transcript>) -> Transcript {
     let (path, command) = (fixture(&format!("{name}.txt")), record_command());
     if let (Mode::Record, Some(live)) = (mode(), &live) {
         write(&path, &command, live);

@@ -13,6 +13,8 @@ pub(crate) enum Mode {
     Recorded,
     /// Run the reference programs, and check the recordings against them.
     Live,
+    /// Like `Live`, including the referees of [`crate::built`].
+    Built,
     /// Run the reference programs, and write the recordings.
     Record,
 }
@@ -25,8 +27,9 @@ pub(crate) fn mode() -> Mode {
     match var("KUBEDRILL_REFERENCE") {
         None => Mode::Recorded,
         Some(value) if value == "live" => Mode::Live,
+        Some(value) if value == "built" => Mode::Built,
         Some(value) if value == "record" => Mode::Record,
-        Some(value) => panic!("KUBEDRILL_REFERENCE is {value:?}; expected `live` or `record`"),
+        Some(value) => panic!("KUBEDRILL_REFERENCE is {value:?}; expected live, built or record"),
     }
 }
 
@@ -52,7 +55,7 @@ pub(crate) fn record_command() -> String {
     format!(".ci/record {test}")
 }
 
-/// The path of a reference program, such as `3.5/etcd`, `3.4/etcdctl` or `k1.32/kubectl`.
+/// The path of a reference program, such as `3.5/etcd`, `3.4/etcdctl` or `k1.37/kubectl`.
 ///
 /// # Panics
 /// If the program is missing. Also outside live mode, so that an everyday test can't come
@@ -74,6 +77,11 @@ pub fn reference(program: &str) -> PathBuf {
 /// If the program is missing.
 #[track_caller]
 pub fn reference_for_benchmark(program: &str) -> PathBuf {
+    find(program, ".ci/reference-binaries")
+}
+
+#[track_caller]
+pub(crate) fn find(program: &str, script: &str) -> PathBuf {
     let in_cache = || {
         let home = || Path::new(&var("HOME").unwrap_or_default()).join(".cache");
         let cache = var("XDG_CACHE_HOME").map_or_else(home, PathBuf::from);
@@ -81,10 +89,6 @@ pub fn reference_for_benchmark(program: &str) -> PathBuf {
     };
     let dir = var("KUBEDRILL_REFERENCE_BINARIES").map_or_else(in_cache, PathBuf::from);
     let path = dir.join(program);
-    assert!(
-        path.exists(),
-        "{} is missing: run .ci/reference-binaries",
-        path.display()
-    );
+    assert!(path.exists(), "{} is missing: run {script}", path.display());
     path
 }

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 
 use crate::db::{Inner, Writer};
-use crate::format::{FLAG_BRANCH, FLAG_LEAF, Meta, NO_FREELIST, PageHeader};
+use crate::format::{FLAG_BRANCH, Meta, NO_FREELIST, PageHeader};
 use crate::freelist;
 use crate::open_bucket::{OpenBucket, Run};
 use crate::spill::{Ledger, cached};
@@ -142,7 +142,8 @@ fn write_freelist(ledger: &mut Ledger<'_>) -> (u64, u32) {
     (id, (pages - 1) as u32)
 }
 
-/// Writes pages in ascending order and caches them.
+/// Writes pages in ascending order and caches the branches. Most leaves are never read again, so
+/// caching them would only fill memory.
 fn write_pages(inner: &Inner, pages: &mut [(u64, Bytes)]) -> Result<()> {
     pages.sort_unstable_by_key(|(id, _)| *id);
     let page_size = inner.pager.page_size as u64;
@@ -167,11 +168,10 @@ fn write_pages(inner: &Inner, pages: &mut [(u64, Bytes)]) -> Result<()> {
         inner.pager.write_at(first, &buffer)?;
     }
     for (id, data) in pages.iter() {
-        let tree = PageHeader::read(data)
-            .is_some_and(|header| matches!(header.flags, FLAG_BRANCH | FLAG_LEAF));
-        match cached(*id, data) {
-            Some(page) if tree => inner.pager.remember(page),
-            _ => inner.pager.forget(*id),
+        let branch = PageHeader::read(data).filter(|header| header.flags == FLAG_BRANCH);
+        match branch.and_then(|_| cached(*id, data)) {
+            Some(page) => inner.pager.remember(page),
+            None => inner.pager.forget(*id),
         }
     }
     Ok(())

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use crate::node::{Child, Items, Node, child_index, too_deep};
-use crate::pager::{MAX_DEPTH, Pager};
+use crate::pager::{MAX_DEPTH, Pager, ReadAhead};
 use crate::{Page, Result};
 
 /// A key and its value; the value of a nested bucket is `None`.
@@ -178,6 +178,7 @@ pub struct Cursor<'tx> {
     tree: Tree<'tx>,
     stack: Vec<(View<'tx>, usize)>,
     place: Place,
+    read_ahead: Option<ReadAhead>,
 }
 
 impl<'tx> Cursor<'tx> {
@@ -186,7 +187,13 @@ impl<'tx> Cursor<'tx> {
             tree,
             stack: Vec::new(),
             place: Place::Unset,
+            read_ahead: None,
         }
+    }
+
+    pub(crate) fn reading_ahead(mut self) -> Self {
+        self.read_ahead = Some(ReadAhead::default());
+        self
     }
 
     /// Moves to the first element and returns it; `None` if there is none.
@@ -270,7 +277,14 @@ impl<'tx> Cursor<'tx> {
 
     /// Descends from `start` along its first or last children to a leaf.
     fn descend(&mut self, start: &Start<'tx>, way: Way) -> Result<u64> {
-        let mut view = self.tree.view(start)?;
+        let mut view = match (start, &mut self.read_ahead) {
+            (Start::Page(id), Some(ahead)) => View::Page(Arc::new(ahead.read(
+                self.tree.pager,
+                *id,
+                self.tree.high,
+            )?)),
+            _ => self.tree.view(start)?,
+        };
         let mut pages = 1;
         loop {
             let index = match way {

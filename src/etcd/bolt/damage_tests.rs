@@ -140,6 +140,8 @@ fn inflict(bytes: &mut Vec<u8>, harm: &Harm) {
 /// Everything that can be done to read a bucket; errors are fine.
 fn read(bucket: &Bucket<'_>, depth: usize) {
     let mut cursor = bucket.cursor();
+    let mut scan = bucket.scan();
+    while let Ok(Some(_)) = scan.next() {}
     let mut names = Vec::new();
     while let Ok(Some((key, value))) = cursor.next() {
         if value.is_none() {

@@ -1,11 +1,11 @@
 //! A database's backing storage: a locked file, or a test double.
 
-use std::fs::{File, OpenOptions, TryLockError};
 use std::io;
-use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
+
+use vfs::{File, Lock, Open};
 
 use crate::{Error, Options, Result};
 
@@ -38,7 +38,7 @@ pub trait Disk: Send + Sync {
 /// A file, locked as bbolt locks it (`bolt_unix.go`): exclusively for
 /// writers, shared for readers.
 pub(crate) struct FileDisk {
-    file: File,
+    file: Box<dyn File>,
 }
 
 /// bbolt's interval between attempts to lock the file.
@@ -46,8 +46,10 @@ const LOCK_RETRY: Duration = Duration::from_millis(50);
 
 impl FileDisk {
     /// Wraps an open file without locking it.
-    pub(crate) fn unlocked(file: File) -> FileDisk {
-        FileDisk { file }
+    pub(crate) fn unlocked(file: std::fs::File) -> FileDisk {
+        FileDisk {
+            file: Box::new(file),
+        }
     }
 
     /// Opens and locks the file; creates it (mode 0600) unless read-only.
@@ -58,27 +60,23 @@ impl FileDisk {
             action: action.to_owned(),
             source,
         };
-        let file = OpenOptions::new()
-            .read(true)
-            .write(!options.read_only)
-            .create(!options.read_only)
-            .mode(0o600)
-            .open(path)
+        let (how, lock) = match options.read_only {
+            true => (Open::Read, Lock::Shared),
+            false => (Open::Create(0o600), Lock::Exclusive),
+        };
+        let file = vfs::fs()
+            .open(path, how)
             .map_err(|source| io_error("open", source))?;
         // Count attempts, because this crate doesn't read the clock.
         let mut attempts_left = options
             .lock_timeout
             .map(|timeout| timeout.as_millis() / LOCK_RETRY.as_millis());
         loop {
-            let outcome = if options.read_only {
-                file.try_lock_shared()
-            } else {
-                file.try_lock()
-            };
-            match outcome {
-                Ok(()) => return Ok(FileDisk { file }),
-                Err(TryLockError::Error(source)) => return Err(io_error("lock", source)),
-                Err(TryLockError::WouldBlock) => {}
+            if file
+                .try_lock(lock)
+                .map_err(|source| io_error("lock", source))?
+            {
+                return Ok(FileDisk { file });
             }
             match &mut attempts_left {
                 Some(0) => return Err(Error::LockTimeout { file: name }),
@@ -101,7 +99,7 @@ impl Disk for FileDisk {
         self.file.sync_data()
     }
     fn len(&self) -> io::Result<u64> {
-        Ok(self.file.metadata()?.len())
+        self.file.size_bytes()
     }
     fn set_len(&self, len: u64) -> io::Result<()> {
         self.file.set_len(len)

@@ -13,6 +13,8 @@ use crate::{Disk, Error, Page, Result};
 /// A deeper tree must be damaged: with at least two children per branch, it wouldn't fit in a file.
 pub(crate) const MAX_DEPTH: usize = 64;
 
+const READ_AHEAD_BYTES: usize = 64 * 1024;
+
 #[derive(Clone)]
 struct PageBytes;
 
@@ -25,9 +27,9 @@ impl Weighter<u64, Arc<Page>> for PageBytes {
 
 /// Reads and writes pages; shared by all transactions of a database.
 ///
-/// The cache needs no invalidation beyond [`Pager::remember`]: a page number
+/// The cache needs no invalidation beyond a commit's own: a page number
 /// is reused only after every transaction that can reach its old content has
-/// ended, and the write that reuses it replaces the entry.
+/// ended, and the write that reuses it replaces or evicts the entry.
 pub(crate) struct Pager {
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) file: Arc<str>,
@@ -214,8 +216,52 @@ impl Pager {
         self.cache.insert(page.id(), Arc::new(page));
     }
 
-    /// Evicts a page that is no longer a tree page.
+    /// Evicts a page that has been overwritten.
     pub(crate) fn forget(&self, id: u64) {
         self.cache.remove(&id);
+    }
+}
+
+/// Reads one snapshot's pages in large pieces, as long as they follow each other in the file.
+#[derive(Default)]
+pub(crate) struct ReadAhead {
+    /// The page at the start of `window`.
+    first: u64,
+    window: Bytes,
+    /// The page after the one that was read last.
+    next: u64,
+}
+
+impl ReadAhead {
+    /// Like [`Pager::read`].
+    pub(crate) fn read(&mut self, pager: &Pager, id: u64, high: u64) -> Result<Page> {
+        pager.check_bounds(id, high)?;
+        let mut data = self.find(id, pager.page_size);
+        if data.is_none() && id == self.next {
+            let pages = ((READ_AHEAD_BYTES / pager.page_size) as u64).min(high - id);
+            let mut window = vec![0; pages as usize * pager.page_size];
+            // An error that concerns this page recurs below.
+            if pager.read_at(id, &mut window).is_ok() {
+                (self.first, self.window) = (id, window.into());
+                data = self.find(id, pager.page_size);
+            }
+        }
+        let page = match data {
+            Some(data) => Page::parse(id, data).map_err(|damage| pager.damage(id, damage))?,
+            None => pager.read(id, high)?,
+        };
+        self.next = id + 1 + u64::from(page.overflow());
+        Ok(page)
+    }
+
+    /// A page with its overflow, if the window holds all of it.
+    fn find(&self, id: u64, page_size: usize) -> Option<Bytes> {
+        let start = usize::try_from(id.checked_sub(self.first)?)
+            .ok()?
+            .checked_mul(page_size)?;
+        let rest = self.window.get(start..)?;
+        let overflow = PageHeader::read(rest)?.overflow as usize;
+        (overflow < rest.len() / page_size)
+            .then(|| self.window.slice(start..start + (overflow + 1) * page_size))
     }
 }

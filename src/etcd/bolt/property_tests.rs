@@ -122,6 +122,10 @@ fn read_bucket(bucket: &crate::Bucket<'_>) -> Result<Model> {
     let mut model = read_all(bucket.cursor(), &|name| {
         read_bucket(&bucket.bucket(name)?.expect("named by the cursor"))
     })?;
+    let (mut cached, mut scan) = (bucket.cursor(), bucket.scan());
+    for _ in 0..=model.entries.len() {
+        assert_eq!(scan.next()?, cached.next()?);
+    }
     model.sequence = bucket.sequence();
     Ok(model)
 }

@@ -155,6 +155,12 @@ impl<'tx> Bucket<'tx> {
         Cursor::new(self.tree.clone())
     }
 
+    /// A cursor for one long pass. It reads ahead and bypasses the page cache, and each pair that it
+    /// returns may keep 64 KiB in memory.
+    pub fn scan(&self) -> Cursor<'tx> {
+        self.cursor().reading_ahead()
+    }
+
     /// The bucket's sequence number.
     pub fn sequence(&self) -> u64 {
         self.header.sequence

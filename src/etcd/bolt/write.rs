@@ -186,14 +186,12 @@ impl WriteTx {
     /// disk's state is unknown, and writes fail with [`Error::Poisoned`] until the database is
     /// reopened.
     pub fn commit(mut self) -> Result<()> {
-        // Only this method and drop take the writer, and both end `self`.
-        let Some(mut writer) = self.writer.take() else {
+        // Only drop takes the writer.
+        let Some(writer) = &mut self.writer else {
             return Ok(());
         };
         let freed = std::mem::take(&mut self.freed);
-        let result = commit(&self.inner, &mut writer, &self.base, &mut self.root, freed);
-        self.inner.end_write(writer);
-        result
+        commit(&self.inner, writer, &self.base, &mut self.root, freed)
     }
 
     /// Discards the transaction's changes.
@@ -202,7 +200,9 @@ impl WriteTx {
 
 impl Drop for WriteTx {
     fn drop(&mut self) {
-        if let Some(writer) = self.writer.take() {
+        if let Some(mut writer) = self.writer.take() {
+            // A commit may have been interrupted.
+            writer.poisoned |= std::thread::panicking();
             self.inner.end_write(writer);
         }
     }

@@ -1,8 +1,8 @@
 //! `etcdctl` and `etcdutl`, with one file per command.
 //!
-//! Standard output, standard error and exit statuses match etcd 3.5.16's, as checked by the
-//! side-by-side suite (`tests/it/etcdctl_side_by_side.rs`). Only the help texts are our own, in the
-//! original layout.
+//! Standard output, standard error and exit statuses match those of the selected release line, as
+//! checked by the side-by-side suite (`tests/it/etcdctl_side_by_side.rs`). Only the help texts are
+//! our own, in the original layout.
 
 #![forbid(unsafe_code)]
 
@@ -29,17 +29,21 @@ mod table;
 mod tables;
 mod urls;
 mod v2;
-mod version;
+
+pub use client::client_records;
 
 use std::ffi::OsString;
 use std::process::ExitCode;
 
 /// Runs `etcdctl`; `args[0]` is the name it was called by.
 pub fn run_etcdctl(args: Vec<OsString>) -> ExitCode {
-    match std::env::var("ETCDCTL_API").as_deref() {
-        Err(_) | Ok("" | "3") => ExitCode::from(flags::run(&tables::ETCDCTL, args)),
-        Ok("2") => v2::run(args),
-        Ok(other) => {
+    let api = std::env::var("ETCDCTL_API")
+        .ok()
+        .filter(|_| !etcd_line::since_3_6());
+    match api.as_deref() {
+        None | Some("" | "3") => ExitCode::from(flags::run(&tables::ETCDCTL, args)),
+        Some("2") => v2::run(args),
+        Some(other) => {
             tell!("unsupported API version: {other}");
             ExitCode::FAILURE
         }

@@ -45,6 +45,14 @@ impl Field {
         Self { name, json }
     }
 
+    /// A boolean.
+    pub fn boolean(name: &'static str, value: bool) -> Self {
+        Self {
+            name,
+            json: value.to_string(),
+        }
+    }
+
     /// A number.
     pub fn number(name: &'static str, value: impl Into<i128>) -> Self {
         Self {

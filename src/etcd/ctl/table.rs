@@ -1,5 +1,6 @@
 //! Tables as `github.com/olekukonko/tablewriter` 0.0.5 draws them with the reference's settings:
-//! header in capitals and centred, cells right-aligned and word-wrapped.
+//! header in capitals and centred, cells right-aligned and word-wrapped. Version 1 of that library,
+//! which etcd 3.7 uses, draws solid lines and doesn't wrap.
 
 /// Width beyond which a cell is wrapped.
 const MAX_WIDTH: usize = 30;
@@ -23,20 +24,28 @@ pub fn render(header: &[&str], rows: &[Vec<String>]) -> String {
             cells.map(|cell| cell_width(cell)).max().unwrap_or(0)
         })
         .collect();
-    let border = widths
-        .iter()
-        .map(|w| "-".repeat(w + 2))
-        .collect::<Vec<_>>()
-        .join("+");
-    let border = format!("+{border}+\n");
-    let mut out = border.clone();
+    let [top, middle, bottom] = ["┌┬┐", "├┼┤", "└┴┘"].map(|joints| border(&widths, joints));
+    let mut out = top;
     push_row(&mut out, &header, &widths, centre);
-    out.push_str(&border);
+    if !(rows.is_empty() && etcd_line::since_3_7()) {
+        out.push_str(&middle);
+    }
     for row in &rows {
         push_row(&mut out, row, &widths, to_the_right);
     }
-    out.push_str(&border);
-    out
+    out + &bottom
+}
+
+/// A horizontal line; `joints` are its left end, its crossings and its right end.
+fn border(widths: &[usize], joints: &str) -> String {
+    let (dash, joints) = if etcd_line::since_3_7() {
+        ("─", joints)
+    } else {
+        ("-", "+++")
+    };
+    let joints: Vec<String> = joints.chars().map(String::from).collect();
+    let dashes: Vec<String> = widths.iter().map(|width| dash.repeat(width + 2)).collect();
+    format!("{}{}{}\n", joints[0], dashes.join(&joints[1]), joints[2])
 }
 
 fn push_row(
@@ -46,11 +55,12 @@ fn push_row(
     align: fn(&str, usize) -> String,
 ) {
     let height = cells.iter().map(Vec::len).max().unwrap_or(0);
+    let bar = if etcd_line::since_3_7() { '│' } else { '|' };
     for line in 0..height {
-        out.push('|');
+        out.push(bar);
         for (cell, &width) in cells.iter().zip(widths) {
             let text = cell.get(line).map_or("", String::as_str);
-            out.push_str(&format!(" {} |", align(text, width)));
+            out.push_str(&format!(" {} {bar}", align(text, width)));
         }
         out.push('\n');
     }
@@ -85,6 +95,9 @@ fn width(text: &str) -> usize {
 /// Breaks a cell into lines that are as even as can be (the least sum of squared
 /// gaps, the last line being free), as tablewriter's `WrapWords` does.
 fn wrap(text: &str) -> Vec<String> {
+    if etcd_line::since_3_7() {
+        return vec![text.trim().to_owned()];
+    }
     let words: Vec<&str> = text.split([' ', '\n']).collect();
     let longest = words.iter().map(|w| width(w)).max().unwrap_or(0);
     let limit = width(text).min(MAX_WIDTH).max(longest);

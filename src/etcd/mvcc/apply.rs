@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use etcd_line::since_3_6;
 use prost::Message;
 use wire::etcdserverpb as pb;
 use wire::mvccpb::Event;
@@ -141,6 +142,12 @@ impl Store {
         }
         if let Some(request) = &request.lease_checkpoint {
             let mut lessor = self.lessor.lock();
+            let versioned = self
+                .membership()
+                .version
+                .as_deref()
+                .is_some_and(crate::schema::is_versioned);
+            lessor.checkpoint_persist = self.config.lease_checkpoint_persist || versioned;
             for point in &request.checkpoints {
                 if let Some(record) = lessor.checkpoint(point.id, point.remaining_ttl, now) {
                     store_lease(state, &record);
@@ -182,7 +189,7 @@ impl Store {
             return auth.permit_delete(&who, delete);
         }
         if let Some(txn) = &request.txn {
-            return auth.permit_txn(&who, txn);
+            return auth.permit_txn(&who, txn, &self.lessor);
         }
         match &request.lease_revoke {
             Some(revoke) => auth.permit_lease(&who, revoke.id, &self.lessor.lock()),
@@ -298,11 +305,23 @@ impl Store {
         let membership = Arc::make_mut(&mut cluster.membership);
         let batch = &mut state.view.gathering;
         match change {
+            // Since 3.6, a restart takes these from the database.
+            Change::Version(_) | Change::Downgrade(_) if !fresh && since_3_6() => {}
             Change::Version(version) => {
                 membership.version = Some(version.to_owned());
                 self.v2_put_version(version);
                 if fresh {
                     batch.put(bucket::CLUSTER, bucket::CLUSTER_VERSION, version.as_bytes());
+                }
+                if since_3_6() {
+                    // Later lines rely on the records that 3.5.16 never updated.
+                    for (id, member) in &membership.members {
+                        batch.put(
+                            bucket::MEMBERS,
+                            &member_key(*id),
+                            member_to_json(member).as_bytes(),
+                        );
+                    }
                 }
             }
             Change::Downgrade(downgrade) => {
@@ -318,7 +337,7 @@ impl Store {
                     member.client_urls = attributes.client_urls;
                     self.v2_put_attributes(member);
                     let json = member_to_json(member);
-                    if fresh && cluster.stored.insert(id) {
+                    if fresh && (cluster.stored.insert(id) || since_3_6()) {
                         // 3.5.16 writes a member only once, see `Membership`.
                         batch.put(bucket::MEMBERS, &member_key(id), json.as_bytes());
                     }
@@ -340,7 +359,10 @@ impl Store {
     /// the change, and [`Store::advance`] skips the entry.
     pub fn validate_conf_change(&self, change: &ConfChange) -> Result<()> {
         self.v2_note_validation();
-        self.cluster.lock().membership.validate(change)
+        self.cluster
+            .lock()
+            .membership
+            .validate(change, self.config.max_learners)
     }
 
     /// Applies a valid configuration change; `conf_state` is raft's resulting configuration.
@@ -364,7 +386,7 @@ impl Store {
         if fresh {
             let key = member_key(change.node_id);
             match membership.members.get(&change.node_id) {
-                Some(member) if cluster.stored.insert(member.id) => {
+                Some(member) if cluster.stored.insert(member.id) || since_3_6() => {
                     batch.put(bucket::MEMBERS, &key, member_to_json(member).as_bytes());
                 }
                 Some(_) => {}

@@ -29,6 +29,7 @@ pub(crate) const ALL: [&[u8]; 10] = [
 // Keys of `meta`.
 pub(crate) const CONSISTENT_INDEX: &[u8] = b"consistent_index";
 pub(crate) const TERM: &[u8] = b"term";
+pub(crate) const STORAGE_VERSION: &[u8] = b"storageVersion";
 pub(crate) const CONF_STATE: &[u8] = b"confState";
 pub(crate) const SCHEDULED_COMPACT: &[u8] = b"scheduledCompactRev";
 pub(crate) const FINISHED_COMPACT: &[u8] = b"finishedCompactRev";

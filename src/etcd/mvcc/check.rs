@@ -8,9 +8,14 @@ use wire::etcdserverpb as pb;
 use crate::index::{End, Span};
 use crate::{Error, Result};
 
-/// A range needs a key.
+/// A range needs a key and, since 3.6, a known sort order and target.
 pub fn check_range_request(request: &pb::RangeRequest) -> Result<()> {
-    need_key(&request.key)
+    need_key(&request.key)?;
+    let known = (request.sort_order().into(), request.sort_target().into());
+    if (request.sort_order, request.sort_target) != known && etcd_line::since_3_6() {
+        return Err(Error::InvalidSortOption);
+    }
+    Ok(())
 }
 
 /// A put requires a key, and can't combine a value with `ignore_value` or a lease with
@@ -133,4 +138,19 @@ fn span<'a>(key: &'a [u8], range_end: &'a [u8]) -> Span<'a> {
         end => End::Before(end),
     };
     Span { key, end }
+}
+
+/// Whether a transaction only touches single keys, so that its cost doesn't depend on the keyspace.
+pub fn is_point_txn(request: &pb::TxnRequest) -> bool {
+    let mut operations = request.success.iter().chain(&request.failure);
+    request
+        .compare
+        .iter()
+        .all(|compare| compare.range_end.is_empty())
+        && operations.all(|operation| match &operation.request {
+            Some(Op::RequestRange(range)) => range.range_end.is_empty(),
+            Some(Op::RequestDeleteRange(delete)) => delete.range_end.is_empty(),
+            Some(Op::RequestTxn(_)) => false,
+            Some(Op::RequestPut(_)) | None => true,
+        })
 }

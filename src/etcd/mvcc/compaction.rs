@@ -39,6 +39,8 @@ pub(crate) struct Compactions {
     scheduled: Option<i64>,
     finished: Option<i64>,
     hashes: VecDeque<KvHash>,
+    /// The hash of the last finished job, even if it is incomplete.
+    pub last_hash: u32,
 }
 
 impl Compactions {
@@ -96,15 +98,20 @@ impl Compactions {
     pub(crate) fn finish(&mut self, job: &Job) {
         self.at_work = None;
         self.finished = Some(job.upto);
+        let hash = job.hasher.finish();
+        self.last_hash = hash.hash;
         if !job.hash_counts {
             return;
         }
-        let hash = job.hasher.finish();
         let place = self.hashes.partition_point(|h| h.revision < hash.revision);
         self.hashes.insert(place, hash);
         if self.hashes.len() > HASHES {
             self.hashes.pop_front();
         }
+    }
+
+    pub(crate) fn hashes(&self) -> Vec<KvHash> {
+        self.hashes.iter().copied().collect()
     }
 
     /// The hash that was made when `revision` was compacted.

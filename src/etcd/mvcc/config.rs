@@ -21,13 +21,15 @@ pub struct Config {
     pub min_lease_ttl: i64,
     /// How many writes may accumulate before [`Applied::batch_full`] is set. 0 means 10 000.
     pub batch_limit: usize,
-    /// How many revisions one [`crate::Store::compact_step`] looks at. 0 means 1000.
+    /// How many revisions one [`crate::Store::compact_step`] looks at. 0 means 4000.
     pub compaction_batch: usize,
     /// How often a long lease's remaining TTL is checkpointed to the log, in milliseconds. `None`
     /// (etcd's default) disables checkpoints.
     pub lease_checkpoint_interval: Option<Millis>,
     /// Write the checkpoints to the database too.
     pub lease_checkpoint_persist: bool,
+    /// How many learners the cluster may have.
+    pub max_learners: usize,
 }
 
 impl Default for Config {
@@ -39,6 +41,7 @@ impl Default for Config {
             compaction_batch: 0,
             lease_checkpoint_interval: None,
             lease_checkpoint_persist: false,
+            max_learners: 1,
         }
     }
 }
@@ -101,7 +104,7 @@ pub enum Response {
 /// Object counts, for metrics.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// Keys in the index, including deleted ones that haven't been compacted.
+    /// Keys that exist at the newest revision.
     pub keys: usize,
     /// Leases.
     pub leases: usize,

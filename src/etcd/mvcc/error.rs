@@ -13,6 +13,8 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 pub enum Error {
     #[error("etcdserver: key is not provided")]
     EmptyKey,
+    #[error("etcdserver: invalid sort option")]
+    InvalidSortOption,
     #[error("etcdserver: key not found")]
     KeyNotFound,
     #[error("etcdserver: value is provided")]
@@ -120,6 +122,7 @@ impl Error {
     pub fn code(&self) -> i32 {
         match self {
             Error::EmptyKey
+            | Error::InvalidSortOption
             | Error::KeyNotFound
             | Error::ValueProvided
             | Error::LeaseProvided

@@ -50,38 +50,38 @@ impl<'a> Span<'a> {
 #[derive(Debug, Default)]
 pub(crate) struct Index {
     keys: BTreeMap<Box<[u8]>, KeyIndex>,
+    live: usize,
 }
 
 impl Index {
-    pub(crate) fn put(&mut self, key: &[u8], rev: Rev) {
-        match self.keys.get_mut(key) {
-            Some(history) => history.put(rev),
-            None => {
-                let mut history = KeyIndex::default();
-                history.put(rev);
-                self.keys.insert(key.into(), history);
-            }
-        }
+    /// Records a put and returns the key's new state.
+    pub(crate) fn put(&mut self, key: &[u8], rev: Rev) -> Seen {
+        // Copying the key is cheaper than searching a large tree twice.
+        let history = self.keys.entry(key.into()).or_default();
+        self.live += usize::from(!history.is_live());
+        history.put(rev)
     }
 
-    /// How many keys are known.
+    /// How many keys exist at the newest revision.
     pub(crate) fn len(&self) -> usize {
-        self.keys.len()
+        self.live
     }
 
     /// False if the key does not exist.
     pub(crate) fn tombstone(&mut self, key: &[u8], rev: Rev) -> bool {
-        self.keys.get_mut(key).is_some_and(|k| k.tombstone(rev))
+        let existed = self.keys.get_mut(key).is_some_and(|k| k.tombstone(rev));
+        self.live -= usize::from(existed);
+        existed
     }
 
     /// Loads a stored put. Must be called in revision order.
     pub(crate) fn restore_put(&mut self, key: &[u8], created: i64, rev: Rev, version: i64) {
-        match self.keys.get_mut(key) {
-            Some(history) => history.put(rev),
-            None => {
-                let history = KeyIndex::restored(created, rev, version);
-                self.keys.insert(key.into(), history);
-            }
+        let history = self.keys.entry(key.into()).or_default();
+        self.live += usize::from(!history.is_live());
+        if history.is_empty() {
+            *history = KeyIndex::restored(created, rev, version);
+        } else {
+            history.put(rev);
         }
     }
 

@@ -76,8 +76,13 @@ impl KeyIndex {
         }
     }
 
-    pub(crate) fn put(&mut self, rev: Rev) {
+    pub(crate) fn put(&mut self, rev: Rev) -> Seen {
         self.last.push(rev);
+        Seen {
+            modified: rev,
+            created: self.last.created,
+            version: self.last.version,
+        }
     }
 
     /// Ends the generation; false if the key does not exist.
@@ -111,6 +116,11 @@ impl KeyIndex {
         let generation = self.ended.iter().rev().find(|g| g.revs[0].main <= at)?;
         let tombstone = generation.revs[generation.revs.len() - 1];
         (tombstone.main > at).then_some(generation)
+    }
+
+    /// Whether the key exists at the newest revision.
+    pub(crate) fn is_live(&self) -> bool {
+        !self.last.is_empty()
     }
 
     /// Whether the key has no history left.

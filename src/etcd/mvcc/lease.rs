@@ -90,7 +90,7 @@ pub(crate) struct Lessor {
     checkpoints: Queue,
     min_ttl: i64,
     checkpoint_interval: Option<Millis>,
-    checkpoint_persist: bool,
+    pub checkpoint_persist: bool,
 }
 
 impl Lessor {

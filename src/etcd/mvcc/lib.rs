@@ -33,6 +33,7 @@ mod membership;
 mod open;
 mod quota;
 mod revision;
+mod schema;
 mod state;
 mod store;
 mod tally;
@@ -48,6 +49,7 @@ mod store_tests;
 pub use auth::{AuthInfo, TokenChange};
 pub use check::{
     check_delete_range_request, check_put_request, check_range_request, check_txn_request,
+    is_point_txn,
 };
 pub use config::{Applied, Config, Counts, KvHash, Millis, Response};
 pub use error::{Error, Result};
@@ -59,6 +61,7 @@ pub use membership::{
 };
 pub use open::consistent_index;
 pub use quota::{DEFAULT_QUOTA, is_read_only, is_serializable, request_cost};
+pub use schema::storage_version;
 pub use store::Store;
 pub use tally::Operations;
-pub use watch::{Wake, WatchEvents, WatchStream};
+pub use watch::{SharedEvents, Wake, WatchEvents, WatchStream};

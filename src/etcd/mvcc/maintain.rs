@@ -7,7 +7,9 @@ use crate::compaction::{Job, Phase};
 use crate::revision::Rev;
 use crate::{Error, Result, Store, bucket};
 
-const DEFAULT_COMPACTION_BATCH: usize = 1000;
+/// Revisions per step. etcd takes 1000, because its steps block writes. Ours don't, and larger steps
+/// mean fewer syncs that compete with the WAL's.
+const DEFAULT_COMPACTION_BATCH: usize = 4000;
 /// Number of index keys to compact before releasing the lock.
 const INDEX_BATCH: usize = 4096;
 /// Number of pairs per defragmentation transaction.
@@ -65,6 +67,17 @@ impl Store {
         self.compactions.lock().pending()
     }
 
+    /// The hashes of the last ten compactions since the store was opened, oldest first. A
+    /// compaction that was scheduled before the previous one had finished has none.
+    pub fn compaction_hashes(&self) -> Vec<crate::KvHash> {
+        self.compactions.lock().hashes()
+    }
+
+    /// The hash of the revisions that the last finished compaction read; 0 before the first.
+    pub fn last_compaction_hash(&self) -> u32 {
+        self.compactions.lock().last_hash
+    }
+
     /// Does a bounded part of the oldest scheduled compaction; true if there is more to do.
     /// etcd pauses 10 ms between steps, so that writes aren't held up.
     pub fn compact_step(&self) -> Result<bool> {
@@ -113,10 +126,10 @@ impl Store {
         };
         // Scheduling the compaction forced a commit, so all affected revisions are on disk.
         let disk = self.state.read().view.disk.clone();
-        let mut dead: Vec<bytes::Bytes> = Vec::new();
+        let mut dead: Vec<Vec<u8>> = Vec::new();
         let (mut seen, mut last) = (0, from);
         if let Some(keys) = disk.bucket(bucket::KEY)? {
-            let mut cursor = keys.cursor();
+            let mut cursor = keys.scan();
             let mut pair = cursor.seek(&from.put_key())?;
             while let Some((key, value)) = pair
                 && seen < limit
@@ -127,8 +140,11 @@ impl Store {
                 }
                 let value = value.unwrap_or_default();
                 job.hasher.add(rev, tombstone, &value, &job.keep);
-                if !job.keep.contains(rev) {
-                    dead.push(key);
+                // A watch may start at `upto`. If the compaction was resumed after a restart, the
+                // index may no longer know the keys deleted in that revision.
+                let is_watchable = tombstone && rev.main == job.upto;
+                if !is_watchable && !job.keep.contains(rev) {
+                    dead.push(key.to_vec());
                 }
                 (seen, last) = (seen + 1, rev);
                 pair = cursor.next()?;
@@ -167,10 +183,12 @@ impl Store {
         let copied = remove_if_there(&new_path).and_then(|()| copy(&old, &new_path));
         if let Err(error) = copied {
             // Best-effort cleanup; the original error is the one to report.
-            let _ = std::fs::remove_file(&new_path);
+            let _ = vfs::fs().remove_file(&new_path);
             return Err(error);
         }
-        std::fs::rename(&new_path, &path).map_err(|e| no_defrag(&path, &e))?;
+        vfs::fs()
+            .rename(&new_path, &path)
+            .map_err(|e| no_defrag(&path, &e))?;
         // The log may be truncated based on the new file, so a crash must not bring the old one
         // back.
         sync_dir_of(&path)?;
@@ -188,17 +206,16 @@ impl Store {
 }
 
 fn sync_dir_of(path: &Path) -> Result<()> {
-    let dir = match path.parent() {
-        Some(dir) if dir != Path::new("") => dir,
-        _ => Path::new("."),
-    };
-    std::fs::File::open(dir)
-        .and_then(|dir| dir.sync_all())
-        .map_err(|e| Error::Damaged(format!("{}: could not be synced: {e}", dir.display())))
+    vfs::fs().sync_parent(path).map_err(|e| {
+        Error::Damaged(format!(
+            "{}: its directory could not be synced: {e}",
+            path.display()
+        ))
+    })
 }
 
 fn remove_if_there(path: &Path) -> Result<()> {
-    match std::fs::remove_file(path) {
+    match vfs::fs().remove_file(path) {
         Err(e) if e.kind() != std::io::ErrorKind::NotFound => Err(no_defrag(path, &e)),
         _ => Ok(()),
     }
@@ -224,7 +241,7 @@ fn copy(from: &bolt::Db, path: &Path) -> Result<()> {
         let Some(bucket) = source.bucket(&name)? else {
             continue;
         };
-        let mut cursor = bucket.cursor();
+        let mut cursor = bucket.scan();
         let mut pair = cursor.first()?;
         loop {
             let mut tx = to.begin_write()?;

@@ -198,7 +198,7 @@ fn damaged(bucket: &str, expected: &str, found: &str) -> Error {
     ))
 }
 
-fn get(tx: &bolt::ReadTx, bucket: &[u8], key: &[u8]) -> Result<Option<Bytes>> {
+pub(crate) fn get(tx: &bolt::ReadTx, bucket: &[u8], key: &[u8]) -> Result<Option<Bytes>> {
     match tx.bucket(bucket)? {
         None => Ok(None),
         Some(bucket) => Ok(bucket.get(key)?),
@@ -213,7 +213,7 @@ fn each(
     let Some(bucket) = tx.bucket(bucket)? else {
         return Ok(());
     };
-    let mut cursor = bucket.cursor();
+    let mut cursor = bucket.scan();
     let mut pair = cursor.first()?;
     while let Some((key, value)) = pair {
         f(&key, &value.unwrap_or_default())?;

@@ -8,7 +8,7 @@ use wire::mvccpb::KeyValue;
 use crate::auth::Auth;
 use crate::index::{Index, Span};
 use crate::revision::Rev;
-use crate::view::{Found, View, resolve};
+use crate::view::{Found, Resolver, View};
 use crate::{Error, Result};
 
 /// The keyspace, guarded by one read-write lock. Applying an entry holds it exclusively, so readers
@@ -38,8 +38,12 @@ pub(crate) struct Plan {
 
 impl Plan {
     pub(crate) fn run(self) -> Result<Vec<KeyValue>> {
-        let disk = &self.disk;
-        self.found.into_iter().map(|f| resolve(disk, f)).collect()
+        let mut resolver = Resolver::new(&self.disk);
+        let mut kvs = Vec::with_capacity(self.found.len());
+        for found in self.found {
+            kvs.push(resolver.resolve(found)?);
+        }
+        Ok(kvs)
     }
 
     /// Runs the plan and builds the response.
@@ -97,12 +101,6 @@ impl State {
             Some(seen) => self.view.read(seen.modified).map(Some),
             None => Ok(None),
         }
-    }
-
-    /// Writes a stored change into the batch and the index.
-    pub(crate) fn record_put(&mut self, key: &[u8], rev: Rev, value: bytes::Bytes) {
-        self.view.gathering.push(rev, false, value);
-        self.index.put(key, rev);
     }
 
     /// Writes a deletion; false if there is no such key.

@@ -88,7 +88,7 @@ impl Store {
             let _commits = self.commits.lock();
             let mut current = self.state.write();
             *self.lessor.lock() = lessor;
-            self.hub.lock().unsync_all();
+            self.hub.lock().unsync_all(current.revision);
             *self.alarms.lock() = alarms;
             *self.cluster.lock() = Cluster {
                 membership: Arc::new(membership),
@@ -123,7 +123,7 @@ impl Store {
         let mut done = Operations::default();
         let plan = {
             let state = self.state.read();
-            state.auth.permit_txn(who, request)?;
+            state.auth.permit_txn(who, request, &self.lessor)?;
             txn::ReadOnly::plan(&state, request, &mut done)
         };
         self.tally.end(done);
@@ -260,6 +260,12 @@ impl Store {
             state.auth.permit_range(who, &key, &[])?;
         }
         Ok(())
+    }
+
+    /// Requires write access to all of a lease's keys. Succeeds if the lease doesn't exist.
+    pub fn permit_lease_renewal(&self, who: &AuthInfo, id: i64) -> Result<()> {
+        let state = self.state.read();
+        state.auth.permit_lease(who, id, &self.lessor.lock())
     }
 
     /// The current membership.

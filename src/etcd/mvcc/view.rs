@@ -43,7 +43,7 @@ impl View {
 
     /// Reads a key and value by revision.
     pub(crate) fn read(&self, rev: Rev) -> Result<KeyValue> {
-        resolve(&self.disk, self.find(rev))
+        Resolver::new(&self.disk).resolve(self.find(rev))
     }
 
     /// Calls `f` for each change from main revision `from` onwards, until it returns false.
@@ -93,24 +93,38 @@ pub(crate) fn each_on_disk(
 
 /// Turns what [`View::find`] found into a key and value, from a snapshot that
 /// was taken under the same lock.
-pub(crate) fn resolve(disk: &bolt::ReadTx, found: Found) -> Result<KeyValue> {
-    let value = match found {
-        Found::Here(value) => value,
-        Found::OnDisk(rev) => {
-            let bucket = disk.bucket(bucket::KEY)?;
-            let value = match bucket {
-                Some(bucket) => bucket.get(&rev.put_key())?,
-                None => None,
-            };
-            value.ok_or_else(|| {
-                Error::Damaged(format!(
-                    "revision {}_{} is in the key index but missing from bucket `key`",
-                    rev.main, rev.sub
-                ))
-            })?
-        }
-    };
-    decode(value)
+pub(crate) struct Resolver<'tx> {
+    disk: &'tx bolt::ReadTx,
+    /// Opened on first use.
+    bucket: Option<bolt::Bucket<'tx>>,
+}
+
+impl<'tx> Resolver<'tx> {
+    pub(crate) fn new(disk: &'tx bolt::ReadTx) -> Self {
+        Self { disk, bucket: None }
+    }
+
+    pub(crate) fn resolve(&mut self, found: Found) -> Result<KeyValue> {
+        let value = match found {
+            Found::Here(value) => value,
+            Found::OnDisk(rev) => {
+                if self.bucket.is_none() {
+                    self.bucket = self.disk.bucket(bucket::KEY)?;
+                }
+                let value = match &self.bucket {
+                    Some(bucket) => bucket.get(&rev.put_key())?,
+                    None => None,
+                };
+                value.ok_or_else(|| {
+                    Error::Damaged(format!(
+                        "revision {}_{} is in the key index but missing from bucket `key`",
+                        rev.main, rev.sub
+                    ))
+                })?
+            }
+        };
+        decode(value)
+    }
 }
 
 /// Reads a stored key and value.

@@ -10,7 +10,6 @@ use crate::lease::Lessor;
 use crate::revision::Rev;
 use crate::state::State;
 use crate::tally::Operations;
-use crate::view::decode;
 use crate::{Error, Result};
 
 /// An open write transaction.
@@ -43,22 +42,20 @@ impl<'a> Writer<'a> {
     }
 
     /// Sets a key and returns the transaction's revision.
-    pub(crate) fn put(&mut self, key: &[u8], value: Bytes, lease: i64) -> Result<i64> {
+    pub(crate) fn put(&mut self, key: &Bytes, value: Bytes, lease: i64) -> Result<i64> {
         self.done.put(key, &value);
         let rev = self.next();
-        let seen = self.state.index.get(key, rev.main);
+        let seen = self.state.index.put(key, rev);
         let kv = KeyValue {
-            key: Bytes::copy_from_slice(key),
-            create_revision: seen.map_or(rev.main, |seen| seen.created.main),
+            key: key.clone(),
+            create_revision: seen.created.main,
             mod_revision: rev.main,
-            version: seen.map_or(0, |seen| seen.version) + 1,
+            version: seen.version,
             value,
             lease,
         };
         let stored = Bytes::from(kv.encode_to_vec());
-        // The event shares the stored bytes, not those of the request.
-        let kv = decode(stored.clone())?;
-        self.state.record_put(key, rev, stored);
+        self.state.view.gathering.push(rev, false, stored);
         self.changes.push(event(EventType::Put, kv));
         if !self.lessor.attach(key, lease) {
             return Err(Error::LeaseNotFound);

@@ -26,12 +26,16 @@ pub fn not_found() -> Response {
     error(StatusCode::NOT_FOUND, "404 page not found")
 }
 
-/// Go's permanent redirect.
+/// The redirect of Go's `ServeMux`, which is temporary in the Go of etcd 3.6 and later.
 #[must_use]
 pub fn moved(to: &'static str) -> Response {
-    let body = format!("<a href=\"{to}\">Moved Permanently</a>.\n\n");
+    let (status, reason) = match etcd_line::since_3_6() {
+        true => (StatusCode::TEMPORARY_REDIRECT, "Temporary Redirect"),
+        false => (StatusCode::MOVED_PERMANENTLY, "Moved Permanently"),
+    };
+    let body = format!("<a href=\"{to}\">{reason}</a>.\n\n");
     let mut answer = ok("text/html; charset=utf-8", body);
-    *answer.status_mut() = StatusCode::MOVED_PERMANENTLY;
+    *answer.status_mut() = status;
     answer
         .headers_mut()
         .insert(header::LOCATION, HeaderValue::from_static(to));

@@ -144,6 +144,11 @@ impl EtcdError {
         const DATA_LOSS: i32 = 15;
         match self {
             Self::State(error) => error.code(),
+            Self::NotSupportedForLearner | Self::ClusterVersionUnavailable | Self::NotCapable
+                if etcd_line::since_3_6() =>
+            {
+                FAILED_PRECONDITION
+            }
             Self::NoLeader
             | Self::LeaderChanged
             | Self::Stopped

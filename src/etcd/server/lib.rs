@@ -2,10 +2,12 @@
 
 #![forbid(unsafe_code)]
 
-mod answer;
+pub mod answer;
 mod clock;
 mod error;
 pub mod flags;
+#[cfg(any(test, feature = "fuzz"))]
+pub mod fuzz;
 pub mod http;
 pub mod log;
 mod measures;
@@ -14,13 +16,15 @@ mod network;
 mod progress;
 mod raft;
 mod rpc;
+mod rt;
 mod run;
 mod schema;
 pub mod server;
+#[cfg(test)]
+mod testing;
 pub mod tls;
 mod token;
 pub mod transport;
 mod v2_stats;
-pub mod version;
 
-pub use run::run;
+pub use run::{notify_ready, run};

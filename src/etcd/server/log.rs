@@ -7,8 +7,11 @@
 //! The sink is global, since a process runs one member and every task needs to log. Until
 //! [`install`] is called, `warn` and above go to standard error.
 
+mod console;
+mod journal;
 mod raft;
 mod request;
+mod rotation;
 
 use std::{
     fmt,
@@ -25,8 +28,10 @@ use parking_lot::Mutex;
 use serde::Serialize;
 use serde_json::Value;
 
+pub use console::use_console_format;
 pub use raft::{leader_changed, raft_logger};
 pub(crate) use request::{applied, read_range, read_txn};
+pub use rotation::Rotation;
 
 /// Log severity, in zap's order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -84,6 +89,10 @@ pub enum Output {
     Stdout,
     /// Appended to a file, which is created if necessary.
     File(PathBuf),
+    /// The same, with `--enable-log-rotation`.
+    Rotated(PathBuf, Rotation),
+    /// systemd's journal, or standard error if that can't be reached (`systemd/journal`).
+    Journal,
     /// Thrown away (`/dev/null`).
     Nowhere,
 }
@@ -92,6 +101,8 @@ enum Sink {
     Stderr,
     Stdout,
     File(File),
+    Rotated(rotation::RotatingFile),
+    Journal,
 }
 
 struct Installed {
@@ -121,6 +132,12 @@ pub fn install(level: Level, outputs: &[Output]) -> io::Result<()> {
             Output::Stderr => opened.push(Sink::Stderr),
             Output::Stdout => opened.push(Sink::Stdout),
             Output::Nowhere => {}
+            Output::Journal => opened.push(Sink::Journal),
+            Output::Rotated(path, rotation) => {
+                opened.push(Sink::Rotated(rotation::RotatingFile::open(
+                    path, *rotation,
+                )?));
+            }
             Output::File(path) => {
                 let file = OpenOptions::new()
                     .create(true)
@@ -150,6 +167,10 @@ pub fn install(level: Level, outputs: &[Output]) -> io::Result<()> {
 /// Whether a line of this level would be written; saves building it.
 #[must_use]
 pub fn enabled(level: Level) -> bool {
+    #[cfg(test)]
+    if crate::testing::executor::active() {
+        return crate::testing::executor::tracing() && level as u8 >= Level::Info as u8;
+    }
     level as u8 >= LEVEL.load(Ordering::Relaxed)
 }
 
@@ -173,6 +194,15 @@ pub fn write(
     if !enabled(level) {
         return;
     }
+    let render = if console::is_enabled() {
+        console::render
+    } else {
+        render
+    };
+    #[cfg(test)]
+    if crate::testing::executor::active() {
+        return crate::testing::executor::trace(format_args!("{message} {fields:?}"));
+    }
     let line = render(&now(), level, logger, caller, message, fields);
     let mut installed = sinks().lock();
     for sink in &mut installed.sinks {
@@ -182,6 +212,9 @@ pub fn write(
                 let mut out = io::stdout().lock();
                 out.write_all(line.as_bytes()).and_then(|()| out.flush())
             }
+            Sink::Rotated(file) => file.write(line.as_bytes()),
+            Sink::Journal => journal::send(level, caller, &line)
+                .or_else(|_| io::stderr().write_all(line.as_bytes())),
             Sink::File(file) => file.write_all(line.as_bytes()),
         };
     }

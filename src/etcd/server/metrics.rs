@@ -53,6 +53,7 @@ pub struct Histogram(Arc<Buckets>);
 struct Buckets {
     /// Upper bounds in seconds.
     bounds: Vec<f64>,
+    /// Not cumulative.
     counts: Vec<AtomicU64>,
     count: AtomicU64,
     /// Nanoseconds.
@@ -63,10 +64,8 @@ impl Histogram {
     /// Records one observation.
     pub fn observe(&self, took: Duration) {
         let seconds = took.as_secs_f64();
-        for (bound, count) in self.0.bounds.iter().zip(&self.0.counts) {
-            if seconds <= *bound {
-                count.fetch_add(1, Ordering::Relaxed);
-            }
+        if let Some(bucket) = self.0.bounds.iter().position(|bound| seconds <= *bound) {
+            self.0.counts[bucket].fetch_add(1, Ordering::Relaxed);
         }
         self.0.count.fetch_add(1, Ordering::Relaxed);
         self.0.sum.fetch_add(
@@ -97,6 +96,9 @@ struct Family {
     /// By its labels as they are printed, without braces.
     series: BTreeMap<String, Series>,
 }
+
+/// Some labels come from the network, so further series of a family aren't exported.
+const MAX_SERIES: usize = 2048;
 
 type Registry = Mutex<BTreeMap<&'static str, Family>>;
 
@@ -131,9 +133,13 @@ fn cell(
         kind,
         series: BTreeMap::new(),
     });
+    let labels = labels(pairs);
+    if family.series.len() >= MAX_SERIES && !family.series.contains_key(&labels) {
+        return Cell::default();
+    }
     match family
         .series
-        .entry(labels(pairs))
+        .entry(labels)
         .or_insert_with(|| Series::Cell(Cell::default()))
     {
         Series::Cell(cell) => cell.clone(),
@@ -239,8 +245,9 @@ fn write_histogram(out: &mut String, name: &str, labels: &str, histogram: &Histo
     let comma = if labels.is_empty() { "" } else { "," };
     let buckets = &histogram.0;
     let count = buckets.count.load(Ordering::Relaxed);
-    for (bound, n) in buckets.bounds.iter().zip(&buckets.counts) {
-        let n = n.load(Ordering::Relaxed);
+    let mut n = 0;
+    for (bound, bucket) in buckets.bounds.iter().zip(&buckets.counts) {
+        n += bucket.load(Ordering::Relaxed);
         let _ = writeln!(out, "{name}_bucket{{{labels}{comma}le=\"{bound}\"}} {n}");
     }
     let sum = Duration::from_nanos(buckets.sum.load(Ordering::Relaxed)).as_secs_f64();

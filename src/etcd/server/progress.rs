@@ -1,10 +1,10 @@
 //! The member's raft progress, and the requests waiting on it.
 
 use std::{
-    collections::HashMap,
+    collections::{BTreeMap, HashMap},
     sync::{
         Arc, Mutex, PoisonError,
-        atomic::{AtomicU64, Ordering},
+        atomic::{AtomicBool, AtomicU64, Ordering},
     },
 };
 
@@ -13,7 +13,7 @@ use tokio::sync::{oneshot, watch};
 
 use crate::error::EtcdError;
 
-/// Numbers that the raft loop and the apply thread write and everyone reads.
+/// Numbers that the raft loop and the apply task write and everyone reads.
 pub(crate) struct Progress {
     /// The leader's id, 0 while there is none.
     pub(crate) lead: watch::Sender<u64>,
@@ -25,10 +25,15 @@ pub(crate) struct Progress {
     pub(crate) applied: watch::Sender<u64>,
     /// Index of the newest committed entry that this member knows of.
     pub(crate) committed: AtomicU64,
+    /// Whether this member leads, is the only voter and has committed an entry in its term. Then
+    /// `committed` is a valid read index.
+    pub(crate) sole_leader: AtomicBool,
     /// Term of the newest applied entry.
     pub(crate) term: AtomicU64,
-    /// When raft was ticked last, on the injected clock.
-    pub(crate) ticked: AtomicU64,
+    /// The term in which this member leads; 0 while it doesn't.
+    pub(crate) leader_term: AtomicU64,
+    /// Until when a quorum's last confirmation of this leader is recent, on the injected clock.
+    pub(crate) confirmed_until: AtomicU64,
     /// When the present leader became known, on the injected clock.
     pub(crate) elected: AtomicU64,
     /// Snapshots that are being sent; the log is not compacted meanwhile.
@@ -43,8 +48,10 @@ impl Progress {
             first_commits: watch::Sender::new(0),
             applied: watch::Sender::new(applied),
             committed: AtomicU64::new(committed),
+            sole_leader: AtomicBool::new(false),
             term: AtomicU64::new(term),
-            ticked: AtomicU64::new(0),
+            leader_term: AtomicU64::new(0),
+            confirmed_until: AtomicU64::new(0),
             elected: AtomicU64::new(0),
             snapshots_in_flight: AtomicU64::new(0),
         }
@@ -60,6 +67,15 @@ impl Progress {
 
     pub(crate) fn committed(&self) -> u64 {
         self.committed.load(Ordering::Acquire)
+    }
+
+    /// Whether a read of the applied state is linearizable without asking raft.
+    pub(crate) fn can_read_locally(&self) -> bool {
+        self.sole_leader.load(Ordering::Acquire) && self.committed() <= self.applied()
+    }
+
+    pub(crate) fn leader_term(&self) -> u64 {
+        self.leader_term.load(Ordering::Acquire)
     }
 
     pub(crate) fn term(&self) -> u64 {
@@ -99,6 +115,12 @@ impl Waiters {
             // The caller may be gone.
             let _ = sender.send(outcome);
         }
+    }
+
+    /// Closes the channels of all waiters.
+    pub(crate) fn clear(&self) {
+        // In a fixed order, so that simulations are repeatable.
+        drop(self.lock().drain().collect::<BTreeMap<_, _>>());
     }
 
     /// Whether the request has a waiter.

@@ -22,6 +22,7 @@ mod start;
 #[cfg(test)]
 mod tests;
 mod v2;
+mod versions;
 
 use std::{
     sync::{Arc, OnceLock},
@@ -48,9 +49,6 @@ pub(crate) use v2::Refused;
 use crate::progress::{Progress, RequestIds, Waiters};
 use crate::raft::events::{Event, RaftStatus};
 use crate::token::Tokens;
-
-/// The etcd version that this member reports and is compatible with.
-pub const VERSION: &str = "3.5.16";
 
 /// A cloneable handle to a running member.
 #[derive(Clone)]
@@ -205,6 +203,7 @@ impl Server {
     pub async fn ready(&self) -> Result<(), EtcdError> {
         let mut ready = self.0.ready.subscribe();
         tokio::select! {
+            biased;
             reached = ready.wait_for(|ready| *ready) => reached.map(drop).map_err(|_| EtcdError::Stopped),
             () = self.0.stopping.cancelled() => Err(self.failure().unwrap_or(EtcdError::Stopped)),
         }

@@ -1,76 +1,61 @@
 //! File helpers for locking, preallocation and syncing.
 
-use std::{
-    fs::{File, OpenOptions},
-    os::unix::fs::{FileExt, OpenOptionsExt},
-    path::Path,
-};
+use std::path::Path;
 
-use nix::{
-    errno::Errno,
-    fcntl::{FallocateFlags, FcntlArg, fallocate, fcntl},
-    libc,
-};
+use vfs::{File, Lock, Open, fs};
 
 use crate::{Error, error::Result};
 
-/// A member's files and directories are private to their owner.
+/// A member's files are private to their owner.
 pub(crate) const FILE_MODE: u32 = 0o600;
-pub(crate) const DIR_MODE: u32 = 0o700;
 
 /// Opens a segment for reading and writing and locks it, with the same kind of
 /// lock that etcd takes (open file description locks).
-pub(crate) fn open_locked(path: &Path, create: bool) -> Result<File> {
-    let file = OpenOptions::new()
-        .read(true)
-        .write(true)
-        .create(create)
-        .truncate(false)
-        .mode(FILE_MODE)
-        .open(path)
-        .map_err(Error::io("open", path))?;
-    let lock = libc::flock {
-        l_type: libc::F_WRLCK as libc::c_short,
-        l_whence: libc::SEEK_SET as libc::c_short,
-        l_start: 0,
-        l_len: 0,
-        l_pid: 0,
+pub(crate) fn open_locked(path: &Path, create: bool) -> Result<Box<dyn File>> {
+    let how = if create {
+        Open::Create(FILE_MODE)
+    } else {
+        Open::Write
     };
-    match fcntl(&file, FcntlArg::F_OFD_SETLK(&lock)) {
-        Ok(_) => Ok(file),
-        Err(Errno::EAGAIN | Errno::EACCES) => Err(Error::Locked),
-        Err(errno) => Err(Error::io("lock", path)(errno.into())),
-    }
+    let file = fs().open(path, how).map_err(Error::io("open", path))?;
+    let locked = file
+        .try_lock(Lock::Description)
+        .map_err(Error::io("lock", path))?;
+    locked.then_some(file).ok_or(Error::Locked)
 }
 
 /// Extends the file to `bytes`, reserving the blocks if the file system supports it.
-pub(crate) fn preallocate(file: &File, path: &Path, bytes: u64) -> Result<()> {
-    let length = i64::try_from(bytes).unwrap_or(i64::MAX);
-    match fallocate(file, FallocateFlags::empty(), 0, length) {
-        Ok(()) => Ok(()),
-        Err(Errno::EOPNOTSUPP | Errno::EINTR | Errno::ENOSYS) => {
-            file.set_len(bytes).map_err(Error::io("extend", path))
-        }
-        Err(errno) => Err(Error::io("preallocate", path)(errno.into())),
-    }
+pub(crate) fn preallocate(file: &dyn File, path: &Path, bytes: u64) -> Result<()> {
+    file.allocate(bytes).map_err(Error::io("preallocate", path))
 }
 
 /// Overwrites everything from `offset` on with zeros, keeping the length.
-pub(crate) fn zero_to_end(file: &File, path: &Path, offset: u64) -> Result<()> {
-    let length = file.metadata().map_err(Error::io("look at", path))?.len();
+pub(crate) fn zero_to_end(file: &dyn File, path: &Path, offset: u64) -> Result<()> {
+    let length = file.size_bytes().map_err(Error::io("look at", path))?;
     file.set_len(offset).map_err(Error::io("truncate", path))?;
     preallocate(file, path, length)
 }
 
 /// Syncs a directory's entries.
 pub(crate) fn sync_dir(dir: &Path) -> Result<()> {
-    File::open(dir)
-        .and_then(|dir| dir.sync_all())
+    fs().sync_dir(dir)
         .map_err(Error::io("sync the directory", dir))
 }
 
+/// The names in a directory, in any order.
+pub(crate) fn list(dir: &Path) -> Result<Vec<String>> {
+    fs().list(dir).map_err(Error::io("read the directory", dir))
+}
+
+/// Copies a segment.
+pub(crate) fn copy(from: &Path, to: &Path) -> std::io::Result<u64> {
+    let mut from = vfs::Cursor::new(fs().open(from, Open::Read)?);
+    let mut to = vfs::Cursor::new(fs().open(to, Open::Truncate(FILE_MODE))?);
+    std::io::copy(&mut from, &mut to)
+}
+
 /// Writes all bytes at an offset.
-pub(crate) fn write_at(file: &File, path: &Path, bytes: &[u8], offset: u64) -> Result<()> {
+pub(crate) fn write_at(file: &dyn File, path: &Path, bytes: &[u8], offset: u64) -> Result<()> {
     file.write_all_at(bytes, offset)
         .map_err(Error::io("write", path))
 }

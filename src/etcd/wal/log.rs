@@ -2,13 +2,12 @@
 
 use std::{
     collections::VecDeque,
-    fs::{self, DirBuilder, File},
-    os::unix::fs::DirBuilderExt,
     path::{Path, PathBuf},
 };
 
 use bytes::Bytes;
 use prost::Message;
+use vfs::{File, fs};
 use wire::{
     raftpb::{Entry, HardState},
     walpb::Snapshot,
@@ -17,7 +16,7 @@ use wire::{
 use crate::{
     Contents, Error, Segment,
     error::Result,
-    files::{self, DIR_MODE},
+    files,
     frame::{self, CRC, ENTRY, METADATA, SNAPSHOT, STATE},
     name::from_index,
     read::{self, Decoder},
@@ -55,7 +54,7 @@ pub struct Wal {
     metadata: Bytes,
     state: HardState,
     /// Segments whose locks are held, oldest first; the last is written to.
-    held: VecDeque<(Segment, File)>,
+    held: VecDeque<(Segment, Box<dyn File>)>,
     /// Frames that are not yet in the file.
     buffer: Vec<u8>,
     /// Where in the last segment the buffer begins.
@@ -73,25 +72,34 @@ impl Wal {
 
     /// [`Wal::create`] with options.
     pub fn create_with(dir: &Path, metadata: Bytes, options: Options) -> Result<Self> {
+        Self::create_with_entries(dir, metadata, options, &HardState::default(), &[])
+    }
+
+    /// [`Wal::create_with`] and the first [`Wal::save`] as one atomic step.
+    pub fn create_with_entries(
+        dir: &Path,
+        metadata: Bytes,
+        options: Options,
+        state: &HardState,
+        entries: &[Entry],
+    ) -> Result<Self> {
         if read::exists(dir) {
             return Err(Error::Exists);
         }
         let mut temporary = dir.as_os_str().to_owned();
         temporary.push(".tmp");
         let temporary = PathBuf::from(temporary);
-        if temporary.exists() {
-            fs::remove_dir_all(&temporary).map_err(Error::io("remove", &temporary))?;
+        if fs().exists(&temporary) {
+            fs().remove_dir_all(&temporary)
+                .map_err(Error::io("remove", &temporary))?;
         }
-        DirBuilder::new()
-            .recursive(true)
-            .mode(DIR_MODE)
-            .create(&temporary)
+        fs().create_dir_all(&temporary)
             .map_err(Error::io("create the directory", &temporary))?;
 
         let first = Segment { seq: 0, index: 0 };
         let path = temporary.join(first.file_name());
         let file = files::open_locked(&path, true)?;
-        files::preallocate(&file, &path, options.segment_bytes)?;
+        files::preallocate(&*file, &path, options.segment_bytes)?;
         let mut wal = Self {
             dir: temporary.clone(),
             options,
@@ -105,12 +113,15 @@ impl Wal {
         };
         wal.push(CRC, None);
         wal.push(METADATA, Some(metadata));
-        wal.save_snapshot(&Snapshot::default())?;
+        wal.push(SNAPSHOT, Some(Snapshot::default().encode_to_vec().into()));
+        wal.append(state, entries);
+        wal.sync()?;
 
-        if dir.exists() {
-            fs::remove_dir_all(dir).map_err(Error::io("remove", dir))?;
+        if fs().exists(dir) {
+            fs().remove_dir_all(dir).map_err(Error::io("remove", dir))?;
         }
-        fs::rename(&temporary, dir).map_err(Error::io("rename", &temporary))?;
+        fs().rename(&temporary, dir)
+            .map_err(Error::io("rename", &temporary))?;
         wal.dir = dir.to_owned();
         if options.sync {
             files::sync_dir(dir)?;
@@ -141,7 +152,7 @@ impl Wal {
         let mut decoder = Decoder::new(dir, wanted)?;
         let (contents, outcome) = read::read(&mut decoder, from);
         outcome?;
-        let wal = Self {
+        let mut wal = Self {
             dir: dir.to_owned(),
             options,
             metadata: contents.metadata.clone(),
@@ -157,6 +168,11 @@ impl Wal {
         // half overwritten and look like damage.
         let (segment, file) = wal.tail();
         files::zero_to_end(file, &dir.join(segment.file_name()), wal.offset)?;
+        // If the last writer was killed, what was just read may be in the page cache only.
+        wal.sync()?;
+        if options.sync {
+            files::sync_dir(dir)?;
+        }
         Ok((wal, contents))
     }
 
@@ -271,7 +287,8 @@ impl Wal {
             .take_while(|segment| segment.seq < oldest_held)
         {
             let path = self.dir.join(segment.file_name());
-            fs::remove_file(&path).map_err(Error::io("remove", &path))?;
+            fs().remove_file(&path)
+                .map_err(Error::io("remove", &path))?;
             removed.push(segment.file_name());
         }
         Ok(removed)
@@ -287,10 +304,10 @@ impl Wal {
         &self.held.front().expect("a log holds a segment").0
     }
 
-    fn tail(&self) -> (&Segment, &File) {
+    fn tail(&self) -> (&Segment, &dyn File) {
         // Invariant: a log always holds the segment that it writes to.
         let (segment, file) = self.held.back().expect("a log holds a segment");
-        (segment, file)
+        (segment, &**file)
     }
 
     fn push(&mut self, kind: i64, data: Option<Bytes>) {
@@ -326,22 +343,24 @@ impl Wal {
         self.sync()?;
 
         let temporary = self.dir.join(format!("{}.tmp", next.seq % 2));
-        if temporary.exists() {
-            fs::remove_file(&temporary).map_err(Error::io("remove", &temporary))?;
+        if fs().exists(&temporary) {
+            fs().remove_file(&temporary)
+                .map_err(Error::io("remove", &temporary))?;
         }
         let file = files::open_locked(&temporary, true)?;
-        files::preallocate(&file, &temporary, self.options.segment_bytes)?;
+        files::preallocate(&*file, &temporary, self.options.segment_bytes)?;
         self.push(CRC, None);
         self.push(METADATA, Some(self.metadata.clone()));
         if self.state != HardState::default() {
             self.push(STATE, Some(self.state.encode_to_vec().into()));
         }
-        files::write_at(&file, &temporary, &self.buffer, 0)?;
+        files::write_at(&*file, &temporary, &self.buffer, 0)?;
         if self.options.sync {
             file.sync_data().map_err(Error::io("sync", &temporary))?;
         }
         let path = self.dir.join(next.file_name());
-        fs::rename(&temporary, &path).map_err(Error::io("rename", &temporary))?;
+        fs().rename(&temporary, &path)
+            .map_err(Error::io("rename", &temporary))?;
         if self.options.sync {
             files::sync_dir(&self.dir)?;
         }

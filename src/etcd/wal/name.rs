@@ -36,11 +36,11 @@ impl Segment {
 
 /// Lists a directory's segments in order, ignoring other files.
 pub fn segments(dir: &Path) -> Result<Vec<Segment>> {
-    let mut found = Vec::new();
-    for entry in std::fs::read_dir(dir).map_err(Error::io("read the directory", dir))? {
-        let entry = entry.map_err(Error::io("read the directory", dir))?;
-        found.extend(entry.file_name().to_str().and_then(Segment::parse));
-    }
+    let names = crate::files::list(dir)?;
+    let mut found: Vec<_> = names
+        .iter()
+        .filter_map(|name| Segment::parse(name))
+        .collect();
     found.sort();
     if found.is_empty() {
         return Err(Error::FileNotFound);

@@ -2,7 +2,6 @@
 
 use std::{
     collections::VecDeque,
-    fs::File,
     io::{BufReader, Read},
     path::{Path, PathBuf},
 };
@@ -47,11 +46,13 @@ pub(crate) struct Decoder {
     pub(crate) offset: u64,
     /// Index of the last entry or snapshot record seen, kept by [`read`].
     pub(crate) last_index: u64,
+    /// Whether the entry at the starting snapshot's index has another term, kept by [`read`].
+    diverged: bool,
 }
 
 struct Open {
     path: PathBuf,
-    reader: BufReader<File>,
+    reader: BufReader<vfs::Cursor>,
     length: u64,
 }
 
@@ -65,6 +66,7 @@ impl Decoder {
             crc: 0,
             offset: 0,
             last_index: 0,
+            diverged: false,
         };
         decoder.next_segment()?;
         Ok(decoder)
@@ -97,11 +99,16 @@ impl Decoder {
             return Ok(false);
         };
         let path = self.dir.join(segment.file_name());
-        let file = File::open(&path).map_err(Error::io("open", &path))?;
-        let length = file.metadata().map_err(Error::io("look at", &path))?.len();
+        let file = vfs::fs()
+            .open(&path, vfs::Open::Read)
+            .map_err(Error::io("open", &path))?;
+        let length = file.size_bytes().map_err(Error::io("look at", &path))?;
         self.current = Some(Open {
             path,
-            reader: BufReader::with_capacity(128 * 1024, file),
+            reader: BufReader::with_capacity(
+                length.min(128 * 1024) as usize,
+                vfs::Cursor::new(file),
+            ),
             length,
         });
         self.offset = 0;
@@ -263,6 +270,10 @@ fn take(
                 }
                 contents.entries.truncate(keep);
                 contents.entries.push(entry);
+            } else {
+                // It overwrites all later entries.
+                contents.entries.clear();
+                decoder.diverged = entry.index == from.index && entry.term != from.term;
             }
         }
         STATE => contents.hard_state = decoder.decode("a damaged hard state", record)?,
@@ -281,6 +292,10 @@ fn take(
                     return Err(Error::SnapshotMismatch);
                 }
                 *matched = true;
+                // A leader's snapshot replaces a log that disagrees with it, to the end.
+                if std::mem::take(&mut decoder.diverged) {
+                    contents.entries.clear();
+                }
             }
             decoder.last_index = decoder.last_index.max(snapshot.index);
         }
@@ -291,13 +306,7 @@ fn take(
 
 /// True if the directory holds a log.
 pub fn exists(dir: &Path) -> bool {
-    std::fs::read_dir(dir).is_ok_and(|entries| {
-        entries.flatten().any(|entry| {
-            Path::new(&entry.file_name())
-                .extension()
-                .is_some_and(|ext| ext == "wal")
-        })
-    })
+    files::list(dir).is_ok_and(|names| names.iter().any(|name| name.ends_with(".wal")))
 }
 
 /// Reads a log starting at a snapshot (`Snapshot::default()` is the beginning). Takes no lock and
@@ -365,10 +374,10 @@ pub fn repair(dir: &Path) -> Result<Option<PathBuf>> {
                 let mut broken = path.clone().into_os_string();
                 broken.push(".broken");
                 let broken = PathBuf::from(broken);
-                std::fs::copy(&path, &broken).map_err(Error::io("copy", &path))?;
+                files::copy(&path, &broken).map_err(Error::io("copy", &path))?;
                 file.set_len(decoder.offset)
                     .map_err(Error::io("truncate", &path))?;
-                file.sync_all().map_err(Error::io("sync", &path))?;
+                file.sync_data().map_err(Error::io("sync", &path))?;
                 return Ok(Some(path));
             }
             Err(error) => return Err(error),

@@ -1,15 +1,14 @@
 //! Raft snapshot files.
 
 use std::{
-    fs::{self, File, OpenOptions},
     io::{self, Write},
-    os::unix::fs::OpenOptionsExt,
     path::{Path, PathBuf},
     sync::atomic::{AtomicU64, Ordering},
 };
 
 use bytes::Bytes;
 use prost::Message;
+use vfs::{Cursor, Open, fs};
 use wire::{raftpb, snappb, walpb};
 
 use crate::{
@@ -68,23 +67,20 @@ impl Snapshotter {
         let written = self.write(&path, &envelope.encode_to_vec());
         if written.is_err() {
             // Don't leave a partial file to be flagged as broken on the next start.
-            let _ = fs::remove_file(&path);
+            let _ = fs().remove_file(&path);
         }
         written
     }
 
     fn write(&self, path: &Path, bytes: &[u8]) -> Result<()> {
-        let mut file = OpenOptions::new()
-            .write(true)
-            .create(true)
-            .truncate(true)
-            // Same mode as etcd. The directory itself is private.
-            .mode(0o666)
-            .open(path)
+        // Same mode as etcd. The directory itself is private.
+        let file = fs()
+            .open(path, Open::Truncate(0o666))
             .map_err(Error::io("create", path))?;
-        file.write_all(bytes).map_err(Error::io("write", path))?;
+        file.write_all_at(bytes, 0)
+            .map_err(Error::io("write", path))?;
         if self.sync {
-            file.sync_all().map_err(Error::io("sync", path))?;
+            file.sync_data().map_err(Error::io("sync", path))?;
             files::sync_dir(&self.dir)?;
         }
         Ok(())
@@ -118,7 +114,8 @@ impl Snapshotter {
                 Ok(_) => {}
                 Err(_) => {
                     let broken = self.dir.join(format!("{name}.broken"));
-                    fs::rename(&path, &broken).map_err(Error::io("rename", &path))?;
+                    fs().rename(&path, &broken)
+                        .map_err(Error::io("rename", &path))?;
                 }
             }
         }
@@ -127,7 +124,7 @@ impl Snapshotter {
 
     /// Reads one snapshot file.
     pub fn read(path: &Path) -> Result<raftpb::Snapshot> {
-        let bytes = Bytes::from(fs::read(path).map_err(Error::io("read", path))?);
+        let bytes = Bytes::from(fs().read(path).map_err(Error::io("read", path))?);
         if bytes.is_empty() {
             return Err(Error::EmptySnapshot);
         }
@@ -150,7 +147,7 @@ impl Snapshotter {
     /// The db file that came with the snapshot of this index.
     pub fn db_path(&self, index: u64) -> Result<PathBuf> {
         let path = self.dir.join(format!("{index:016x}{DB_SUFFIX}"));
-        if path.exists() {
+        if fs().exists(&path) {
             Ok(path)
         } else {
             Err(Error::NoDbSnapshot)
@@ -163,11 +160,7 @@ impl Snapshotter {
         let count = COUNTER.fetch_add(1, Ordering::Relaxed);
         // Names that begin with "tmp" are removed at the next start.
         let temporary = self.dir.join(format!("tmp{}-{count}", std::process::id()));
-        let file = OpenOptions::new()
-            .write(true)
-            .create_new(true)
-            .mode(FILE_MODE)
-            .open(&temporary)?;
+        let file = Cursor::new(fs().open(&temporary, Open::Truncate(FILE_MODE))?);
         Ok(IncomingDb {
             file,
             temporary: Some(temporary),
@@ -216,7 +209,7 @@ impl Snapshotter {
 
     fn remove(&self, name: &str) -> Result<()> {
         let path = self.dir.join(name);
-        match fs::remove_file(&path) {
+        match fs().remove_file(&path) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => {
                 Err(Error::io("remove", &path)(error))
             }
@@ -225,13 +218,8 @@ impl Snapshotter {
     }
 
     fn names(&self, wanted: impl Fn(&str) -> bool) -> Result<Vec<String>> {
-        let mut found = Vec::new();
-        for entry in fs::read_dir(&self.dir).map_err(Error::io("read the directory", &self.dir))? {
-            let entry = entry.map_err(Error::io("read the directory", &self.dir))?;
-            if let Some(name) = entry.file_name().to_str().filter(|name| wanted(name)) {
-                found.push(name.to_owned());
-            }
-        }
+        let mut found = files::list(&self.dir)?;
+        found.retain(|name| wanted(name));
         Ok(found)
     }
 }
@@ -243,7 +231,7 @@ fn file_name(term: u64, index: u64) -> String {
 /// A db file being received. It is removed if dropped before [`IncomingDb::finish`].
 #[derive(Debug)]
 pub struct IncomingDb {
-    file: File,
+    file: Cursor,
     temporary: Option<PathBuf>,
     path: PathBuf,
     sync: bool,
@@ -258,13 +246,13 @@ impl IncomingDb {
     /// Syncs the file and renames it into place.
     pub fn finish(mut self) -> io::Result<PathBuf> {
         if self.sync {
-            self.file.sync_all()?;
+            self.file.file().sync_data()?;
         }
         if let Some(temporary) = self.temporary.take() {
-            fs::rename(temporary, &self.path)?;
+            fs().rename(&temporary, &self.path)?;
         }
         if let (true, Some(dir)) = (self.sync, self.path.parent()) {
-            File::open(dir)?.sync_all()?;
+            fs().sync_dir(dir)?;
         }
         Ok(self.path.clone())
     }
@@ -274,7 +262,7 @@ impl Drop for IncomingDb {
     fn drop(&mut self) {
         if let Some(temporary) = self.temporary.take() {
             // Best effort: a leftover is removed at the next start.
-            let _ = fs::remove_file(temporary);
+            let _ = fs().remove_file(&temporary);
         }
     }
 }

@@ -66,6 +66,26 @@ fn what_is_saved_is_read_back_across_segments() {
 }
 
 #[test]
+fn entries_that_a_snapshot_replaced_stay_gone() {
+    // What follows entries 1 to 3 of term 1, the term of the snapshot at 2, and the entries left.
+    for (newer, term, left) in [(vec![], 1, 1), (vec![], 2, 0), (vec![entry(2, 2, 8)], 2, 0)] {
+        let home = tempfile::tempdir().unwrap();
+        let dir = home.path().join("wal");
+        let old = [1, 2, 3].map(|index| entry(index, 1, 8));
+        let mut wal =
+            Wal::create_with_entries(&dir, Bytes::new(), SMALL, &state(1, 0), &old).unwrap();
+        wal.save(&state(2, 0), &newer).unwrap();
+        let snapshot = walpb::Snapshot {
+            index: 2,
+            term,
+            conf_state: None,
+        };
+        wal.save_snapshot(&snapshot).unwrap();
+        assert_eq!(read_all(&dir, &snapshot).unwrap().entries.len(), left);
+    }
+}
+
+#[test]
 fn newer_entries_replace_older_ones_of_the_same_index() {
     let home = tempfile::tempdir().unwrap();
     let dir = home.path().join("wal");

@@ -1,118 +1,78 @@
-//! Defaults that the API server fills in, kind by kind.
+//! Defaults that the API server fills in. (`pkg/apis/*/v1/defaults.go`, 1.37.)
 //!
-//! Source: `pkg/apis/*/v1/defaults.go` of Kubernetes 1.32. Fields that depend on the
-//! cluster (cluster IPs, node ports, service-account volumes) belong to admission.
+//! Plain ones are lines in `defaults/types.txt`. The functions here run afterwards, for those that
+//! depend on the kind or on other fields.
 
 use serde_json::{Value, json};
 
-use crate::object::{at, list, set, text};
+use crate::object::{at, list, remove, set, set_default, text};
 
-mod kinds;
 mod pod;
+mod types;
 
-pub(crate) use kinds::{driver, flow_schema, ingress_class, level, webhooks};
-use pod::template;
-pub(crate) use pod::{pod, pod_template};
+pub(crate) use pod::pod;
+pub(crate) use types::{normalize, zero};
 
 pub(crate) fn node(object: &mut Value) {
-    set_default(object, "status", json!({}));
+    if let capacity @ Value::Object(_) = at(object, "status.capacity").clone() {
+        set_default(object, "status.allocatable", capacity);
+    }
+    // The singular field wins if the two differ.
+    let first = at(object, "spec.podCIDRs")[0].clone();
+    match at(object, "spec.podCIDR").clone() {
+        block if block == first => {}
+        Value::Null => set(object, "spec.podCIDR", first),
+        block => set(object, "spec.podCIDRs", json!([block])),
+    }
+}
+
+pub(crate) fn service_account(object: &mut Value) {
+    for secret in items(object, "secrets").filter_map(Value::as_object_mut) {
+        secret.retain(|field, _| field == "name");
+    }
 }
 
 pub(crate) fn limit_range(object: &mut Value) {
     items(object, "spec.limits").for_each(limits);
 }
 
-pub(crate) fn claim(object: &mut Value) {
-    set_default(object, "spec.volumeMode", json!("Filesystem"));
-    set_default(object, "status.phase", json!("Pending"));
-    kinds::data_source(object);
-}
-
 pub(crate) fn persistent_volume(object: &mut Value) {
-    const POLICY: &str = "spec.persistentVolumeReclaimPolicy";
-    if text(object, POLICY).is_empty() {
-        set(object, POLICY, json!("Retain"));
-    }
-    if at(object, "spec.hostPath").is_object() {
-        set_default(object, "spec.hostPath.type", json!(""));
-    }
+    set_default(
+        object,
+        "spec.persistentVolumeReclaimPolicy",
+        json!("Retain"),
+    );
     set_default(object, "spec.volumeMode", json!("Filesystem"));
-    set_default(object, "status.phase", json!("Pending"));
-}
-
-pub(crate) fn replica_set(object: &mut Value) {
-    set_default(object, "spec.replicas", json!(1));
-    template(object, "spec.template");
-    set_default(object, "status.replicas", json!(0));
 }
 
 pub(crate) fn replication_controller(object: &mut Value) {
-    set_default(object, "spec.replicas", json!(1));
-    if !at(object, "spec.template").is_null() {
-        template(object, "spec.template");
-    }
     let labels = at(object, "spec.template.metadata.labels").clone();
     if labels.is_object() {
         set_default(object, "spec.selector", labels.clone());
         set_default(object, "metadata.labels", labels);
-    }
-    set_default(object, "status.replicas", json!(0));
-}
-
-pub(crate) fn storage_class(object: &mut Value) {
-    set_default(object, "reclaimPolicy", json!("Delete"));
-    set_default(object, "volumeBindingMode", json!("Immediate"));
-}
-
-pub(crate) fn priority_class(object: &mut Value) {
-    set_default(object, "preemptionPolicy", json!("PreemptLowerPriority"));
-}
-
-pub(crate) fn ingress(object: &mut Value) {
-    set_default(object, "status.loadBalancer", json!({}));
-}
-
-pub(crate) fn endpoints(object: &mut Value) {
-    for subset in items(object, "subsets") {
-        for port in items(subset, "ports") {
-            set_default(port, "protocol", json!("TCP"));
-        }
     }
 }
 
 pub(crate) fn endpoint_slice(object: &mut Value) {
     for port in items(object, "ports") {
         set_default(port, "name", json!(""));
-        set_default(port, "protocol", json!("TCP"));
     }
 }
 
 /// The items of the list at `path`, to be changed.
-fn items<'a>(object: &'a mut Value, path: &str) -> impl Iterator<Item = &'a mut Value> {
-    let mut here = Some(object);
-    for step in path.split('.') {
-        here = here.and_then(|value| value.get_mut(step));
-    }
-    here.and_then(Value::as_array_mut).into_iter().flatten()
+pub(crate) fn items<'a>(object: &'a mut Value, path: &str) -> impl Iterator<Item = &'a mut Value> {
+    field(object, path)
+        .and_then(Value::as_array_mut)
+        .into_iter()
+        .flatten()
 }
 
-/// Sets a field if it is missing or an empty string.
-fn set_default(object: &mut Value, path: &str, value: Value) {
-    if value.is_string() && at(object, path) == "" {
-        set(object, path, value);
-    } else {
-        crate::object::set_default(object, path, value);
-    }
-}
-
-fn field<'a>(object: &'a mut Value, path: &str) -> Option<&'a mut Value> {
+pub(crate) fn field<'a>(object: &'a mut Value, path: &str) -> Option<&'a mut Value> {
     path.split('.')
         .try_fold(object, |value, step| value.get_mut(step))
 }
 
 pub(crate) fn namespace(object: &mut Value) {
-    set_default(object, "spec.finalizers", json!(["kubernetes"]));
-    set_default(object, "status.phase", json!("Active"));
     let name = crate::object::name(object).to_string();
     if !at(object, "metadata.labels").is_object() {
         set(object, "metadata.labels", json!({}));
@@ -123,9 +83,8 @@ pub(crate) fn namespace(object: &mut Value) {
 }
 
 pub(crate) fn secret(object: &mut Value) {
-    set_default(object, "type", json!("Opaque"));
     // `stringData` is merged into `data`.
-    if let Some(Value::Object(plain)) = crate::object::remove(object, "stringData") {
+    if let Some(Value::Object(plain)) = remove(object, "stringData") {
         use base64::Engine as _;
         set_default(object, "data", json!({}));
         for (key, value) in plain {
@@ -145,10 +104,8 @@ pub fn is_reachable(service: &Value) -> bool {
 }
 
 pub(crate) fn service(object: &mut Value) {
-    set_default(object, "spec.sessionAffinity", json!("None"));
-    set_default(object, "spec.type", json!("ClusterIP"));
     if text(object, "spec.sessionAffinity") == "None" {
-        crate::object::remove(object, "spec.sessionAffinityConfig");
+        remove(object, "spec.sessionAffinityConfig");
     }
     if text(object, "spec.sessionAffinity") == "ClientIP" {
         set_default(
@@ -158,7 +115,6 @@ pub(crate) fn service(object: &mut Value) {
         );
     }
     for port in items(object, "spec.ports") {
-        set_default(port, "protocol", json!("TCP"));
         let number = at(port, "port").clone();
         let target = at(port, "targetPort");
         if target.is_null() || target == 0 || target == "" {
@@ -166,7 +122,7 @@ pub(crate) fn service(object: &mut Value) {
         }
     }
     let kind = text(object, "spec.type").to_string();
-    if kind != "ExternalName" {
+    if matches!(kind.as_str(), "ClusterIP" | "NodePort" | "LoadBalancer") {
         set_default(object, "spec.internalTrafficPolicy", json!("Cluster"));
     }
     if is_reachable(object) {
@@ -174,19 +130,19 @@ pub(crate) fn service(object: &mut Value) {
     }
     if kind == "LoadBalancer" {
         set_default(object, "spec.allocateLoadBalancerNodePorts", json!(true));
+        for ingress in items(object, "status.loadBalancer.ingress") {
+            if !text(ingress, "ip").is_empty() {
+                set_default(ingress, "ipMode", json!("VIP"));
+            }
+        }
     }
     let address = at(object, "spec.clusterIP").clone();
     if !address.is_null() && address != "" {
         set_default(object, "spec.clusterIPs", json!([address]));
     }
-    set_default(object, "status.loadBalancer", json!({}));
 }
 
 pub(crate) fn deployment(object: &mut Value) {
-    set_default(object, "spec.replicas", json!(1));
-    set_default(object, "spec.revisionHistoryLimit", json!(10));
-    set_default(object, "spec.progressDeadlineSeconds", json!(600));
-    set_default(object, "spec.strategy.type", json!("RollingUpdate"));
     if text(object, "spec.strategy.type") == "RollingUpdate" {
         set_default(object, "spec.strategy.rollingUpdate.maxSurge", json!("25%"));
         set_default(
@@ -195,13 +151,9 @@ pub(crate) fn deployment(object: &mut Value) {
             json!("25%"),
         );
     }
-    template(object, "spec.template");
-    set_default(object, "status", json!({}));
 }
 
 pub(crate) fn daemon_set(object: &mut Value) {
-    set_default(object, "spec.revisionHistoryLimit", json!(10));
-    set_default(object, "spec.updateStrategy.type", json!("RollingUpdate"));
     if text(object, "spec.updateStrategy.type") == "RollingUpdate" {
         set_default(
             object,
@@ -214,47 +166,28 @@ pub(crate) fn daemon_set(object: &mut Value) {
             json!(1),
         );
     }
-    template(object, "spec.template");
-    for field in [
-        "currentNumberScheduled",
-        "desiredNumberScheduled",
-        "numberMisscheduled",
-        "numberReady",
-    ] {
-        set_default(object, &format!("status.{field}"), json!(0));
-    }
 }
 
 pub(crate) fn stateful_set(object: &mut Value) {
-    set_default(object, "spec.replicas", json!(1));
-    set_default(object, "spec.revisionHistoryLimit", json!(10));
-    set_default(object, "spec.podManagementPolicy", json!("OrderedReady"));
-    set_default(object, "spec.updateStrategy.type", json!("RollingUpdate"));
-    if text(object, "spec.updateStrategy.type") == "RollingUpdate" {
-        set_default(
-            object,
-            "spec.updateStrategy.rollingUpdate.partition",
-            json!(0),
-        );
+    if let Some(strategy) = field(object, "spec.updateStrategy") {
+        if text(strategy, "type").is_empty() {
+            set(strategy, "type", json!("RollingUpdate"));
+            set_default(strategy, "rollingUpdate", json!({}));
+        }
+        if at(strategy, "rollingUpdate").is_object() {
+            set_default(strategy, "rollingUpdate.partition", json!(0));
+            if text(strategy, "type") == "RollingUpdate" {
+                set_default(strategy, "rollingUpdate.maxUnavailable", json!(1));
+            }
+        }
     }
-    set_default(
-        object,
-        "spec.persistentVolumeClaimRetentionPolicy",
-        json!({"whenDeleted": "Retain", "whenScaled": "Retain"}),
-    );
-    template(object, "spec.template");
     for claim in items(object, "spec.volumeClaimTemplates") {
-        set_default(claim, "apiVersion", json!("v1"));
-        set_default(claim, "kind", json!("PersistentVolumeClaim"));
-        set_default(claim, "spec.volumeMode", json!("Filesystem"));
-        set_default(claim, "status.phase", json!("Pending"));
+        set(claim, "apiVersion", json!("v1"));
+        set(claim, "kind", json!("PersistentVolumeClaim"));
     }
-    set_default(object, "status.replicas", json!(0));
-    set_default(object, "status.availableReplicas", json!(0));
 }
 
 pub(crate) fn job(object: &mut Value) {
-    set_default(object, "spec", json!({}));
     let Some(spec) = field(object, "spec") else {
         return;
     };
@@ -278,62 +211,12 @@ pub(crate) fn job(object: &mut Value) {
         "Failed"
     };
     set_default(spec, "podReplacementPolicy", json!(replace));
-    for rule in items(spec, "podFailurePolicy.rules") {
-        for condition in items(rule, "onPodConditions") {
-            set_default(condition, "status", json!("True"));
-        }
+    if let labels @ Value::Object(_) = at(object, "spec.template.metadata.labels").clone() {
+        set_default(object, "metadata.labels", labels);
     }
-    template(spec, "template");
-    set_default(object, "status", json!({}));
-}
-
-/// Generates a new Job's selector and Pod labels, unless `manualSelector` is set. Requires the
-/// Job's name and UID.
-pub fn job_selector(job: &mut Value) {
-    if crate::object::flag(job, "spec.manualSelector") {
-        return;
-    }
-    let (name, uid) = (
-        at(job, "metadata.name").clone(),
-        at(job, "metadata.uid").clone(),
-    );
-    let mut add = |map: &str, label: &str, value: &Value| {
-        set_default(job, map, json!({}));
-        if let Some(map) = field(job, map).and_then(Value::as_object_mut) {
-            map.entry(label).or_insert_with(|| value.clone());
-        }
-    };
-    const LABELS: &str = "spec.template.metadata.labels";
-    for prefix in ["", "batch.kubernetes.io/"] {
-        add(LABELS, &format!("{prefix}job-name"), &name);
-        add(LABELS, &format!("{prefix}controller-uid"), &uid);
-    }
-    add(
-        "spec.selector.matchLabels",
-        "batch.kubernetes.io/controller-uid",
-        &uid,
-    );
-    let labels = at(job, LABELS).clone();
-    set_default(job, "metadata.labels", labels);
-}
-
-pub(crate) fn cron_job(object: &mut Value) {
-    set_default(object, "spec.concurrencyPolicy", json!("Allow"));
-    set_default(object, "spec.suspend", json!(false));
-    set_default(object, "spec.successfulJobsHistoryLimit", json!(3));
-    set_default(object, "spec.failedJobsHistoryLimit", json!(1));
-    template(object, "spec.jobTemplate.spec.template");
-    set_default(object, "status", json!({}));
 }
 
 pub(crate) fn binding(object: &mut Value) {
-    if text(object, "roleRef.apiGroup").is_empty() {
-        set(
-            object,
-            "roleRef.apiGroup",
-            json!("rbac.authorization.k8s.io"),
-        );
-    }
     for subject in items(object, "subjects") {
         if matches!(text(subject, "kind"), "User" | "Group") {
             set_default(subject, "apiGroup", json!("rbac.authorization.k8s.io"));
@@ -348,13 +231,6 @@ pub(crate) fn network_policy(object: &mut Value) {
             types.push(json!("Egress"));
         }
         set(object, "spec.policyTypes", Value::Array(types));
-    }
-    for group in ["spec.ingress", "spec.egress"] {
-        for rule in items(object, group) {
-            for port in items(rule, "ports") {
-                set_default(port, "protocol", json!("TCP"));
-            }
-        }
     }
 }
 

@@ -2,9 +2,13 @@
 //!
 //! Each program knows all flags of the real one, so that none in a real manifest is reported as
 //! unknown. Flags that only tune are accepted and ignored; flags that would enable a missing
-//! feature are refused. Source: the programs' reference pages, and CHANGELOG-1.32.
+//! feature are refused. Source: the programs' `--help` and option packages.
+
+pub mod gates;
 
 use go::pflag::{self, Flag, FlagSet};
+
+use crate::version::Release;
 
 /// The flags that all of these programs have, besides `--help`.
 const COMMON: &[Flag] = &[
@@ -36,29 +40,32 @@ pub enum Kind {
 pub struct Table {
     /// The flags that the program implements or explains.
     pub own: &'static [(&'static str, Kind)],
-    /// The real program's other flags, one per line: `NAME bool|value accept|refuse [EXCEPTION]`.
-    /// The value `EXCEPTION` gets the opposite treatment.
+    /// The real program's other flags, one per line: `NAME TYPE accept|refuse [EXCEPTION]`.
+    /// The value `EXCEPTION` gets the opposite treatment. `NAME@1.36` exists only in that release.
+    /// For a flag that is also in `own`, only the type counts.
     pub beyond: &'static str,
 }
 
 impl Table {
-    /// Each flag of `beyond` with its rule, such as `refuse false`.
-    fn others(&self) -> impl Iterator<Item = (Flag, &'static str)> {
-        self.beyond.lines().filter_map(|line| {
+    /// The name, type and rule (such as `refuse false`) of each line of `beyond` for a release.
+    fn lines(&self, release: &Release) -> Vec<[&'static str; 3]> {
+        let release = release.to_string();
+        let lines = self.beyond.lines().filter_map(|line| {
             let (name, rest) = line.split_once(' ')?;
-            let (kind, rule) = match rest.split_once(' ')? {
-                ("bool", rule) => (pflag::Kind::Bool, rule),
-                (_, rule) => (pflag::Kind::Text, rule),
-            };
-            Some((Flag::new(name, kind, "", ""), rule))
-        })
+            let (kind, rule) = rest.split_once(' ')?;
+            match name.split_once('@') {
+                Some((name, only)) => (only == release).then_some([name, kind, rule]),
+                None => Some([name, kind, rule]),
+            }
+        });
+        lines.collect()
     }
 
     /// Parses a command line, given without the program's name.
     ///
     /// # Errors
     /// pflag's message, or why a flag is not supported.
-    pub fn parse(&self, words: &[String]) -> Result<Flags, String> {
+    pub fn parse(&self, release: &Release, words: &[String]) -> Result<Flags, String> {
         let own = self.own.iter().map(|&(name, kind)| {
             let flag = |kind| Flag::new(name, kind, "", "");
             match kind {
@@ -69,29 +76,39 @@ impl Table {
                 Kind::Refused(_) => flag(pflag::Kind::Text).implied(""),
             }
         });
-        let all: Vec<Flag> = own.chain(self.others().map(|(flag, _)| flag)).collect();
-        let mut set = FlagSet::new(&all, COMMON).allow_underscores();
+        let lines = self.lines(release);
+        let others = lines.iter().map(|[name, kind, _]| match *kind {
+            "bool" => Flag::new(name, pflag::Kind::Bool, "", ""),
+            _ => Flag::new(name, pflag::Kind::Text, "", ""),
+        });
+        let mut set = FlagSet::new(&Vec::from_iter(own.chain(others)), COMMON).allow_underscores();
         set.parse(words)?;
-        for (name, _) in set.uses() {
-            if let Some(reason) = self.refusal(name, &set.shown(name).unwrap_or_default()) {
-                return Err(format!("flag --{name} is not supported: {reason}"));
-            }
+        for (name, value) in set.uses() {
+            let [_, kind, rule] = lines
+                .iter()
+                .find(|line| line[0] == *name)
+                .unwrap_or(&[""; 3]);
+            check_type(kind, value).map_err(|why| {
+                format!(
+                    "invalid argument {} for \"--{name}\" flag: {why}",
+                    go::quote(value)
+                )
+            })?;
+            let is_exception = rule.split(' ').nth(1) == Some(&set.shown(name).unwrap_or_default());
+            let reason = match self.own.iter().find(|flag| flag.0 == *name) {
+                Some((_, Kind::Refused(reason))) => reason,
+                None if rule.starts_with("refuse") != is_exception => {
+                    "kubedrill does not implement this feature"
+                }
+                _ => continue,
+            };
+            return Err(format!("flag --{name} is not supported: {reason}"));
         }
         Ok(Flags(set))
     }
 
-    fn refusal(&self, name: &str, value: &str) -> Option<&'static str> {
-        if let Some((_, Kind::Refused(reason))) = self.own.iter().find(|flag| flag.0 == name) {
-            return Some(reason);
-        }
-        let (_, rule) = self.others().find(|(flag, _)| flag.name == name)?;
-        let is_exception = rule.split(' ').nth(1) == Some(value);
-        (rule.starts_with("refuse") != is_exception)
-            .then_some("kubedrill does not implement this feature")
-    }
-
     /// The usage text, which lists all flags.
-    pub fn usage(&self, program: &str) -> String {
+    pub fn usage(&self, release: &Release, program: &str) -> String {
         let mut text = format!("Usage:\n  {program} [flags]\n\nFlags:\n");
         for (name, kind) in self.own {
             text += &match kind {
@@ -103,10 +120,32 @@ impl Table {
             };
         }
         text += "  -h, --help\n  -v, --v\n      --version\n\nAccepted or refused by name:\n";
-        for (flag, rule) in self.others() {
-            text += &format!("      --{} ({rule})\n", flag.name);
+        for [name, _, rule] in self.lines(release) {
+            if !self.own.iter().any(|flag| flag.0 == name) {
+                text += &format!("      --{name} ({rule})\n");
+            }
         }
         text
+    }
+}
+
+fn check_type(kind: &str, value: &str) -> Result<(), String> {
+    let integer = |bits| {
+        go::strconv::parse_int(value.as_bytes(), 0, bits)
+            .map(drop)
+            .map_err(|e| e.to_string())
+    };
+    match kind {
+        "int" => integer(64),
+        "int32" => integer(32),
+        "portRange" if !value.is_empty() => (value.splitn(2, ['-', '+']))
+            .try_for_each(|port| go::strconv::atoi(port).map(drop))
+            .map_err(|e| e.to_string()),
+        "duration" => go::parse_duration(value).map(drop),
+        "ip" if !value.is_empty() && value.trim().parse::<core::net::IpAddr>().is_err() => {
+            Err(format!("failed to parse IP: {}", go::quote(value)))
+        }
+        _ => Ok(()),
     }
 }
 
@@ -176,7 +215,10 @@ mod tests {
     };
 
     fn parse(line: &str) -> Result<Flags, String> {
-        TABLE.parse(&line.split(' ').map(str::to_owned).collect::<Vec<_>>())
+        TABLE.parse(
+            &crate::version::RELEASES[0],
+            &line.split(' ').map(str::to_owned).collect::<Vec<_>>(),
+        )
     }
 
     #[test]

@@ -83,7 +83,7 @@ pub fn parse(path: &str, text: &str) -> Result<Value, KubeconfigError> {
 #[must_use]
 pub fn empty() -> Value {
     json!({
-        "apiVersion": "v1", "kind": "Config", "preferences": {}, "current-context": "",
+        "apiVersion": "v1", "kind": "Config", "current-context": "",
         "clusters": null, "contexts": null, "users": null,
     })
 }

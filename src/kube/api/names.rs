@@ -245,3 +245,21 @@ pub fn volume_path(path: &str) -> Problems {
     }
     problems
 }
+
+/// The reason of a condition.
+pub fn condition_reason(reason: &str) -> Problems {
+    const RULE: &str = "a condition reason must start with alphabetic character, optionally followed by a string of alphanumeric characters or '_,:', and must end with an alphanumeric character or '_'";
+    const EXAMPLES: &[&str] = &[
+        "my_name",
+        "MY_NAME",
+        "MyName",
+        "ReasonA,ReasonB",
+        "ReasonA:ReasonB",
+    ];
+    let good = reason.starts_with(|c: char| c.is_ascii_alphabetic())
+        && !reason.ends_with([',', ':'])
+        && of(&reason.to_ascii_lowercase(), "_,:");
+    failed([(!good, &|| {
+        pattern(RULE, EXAMPLES, "[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?")
+    })])
+}

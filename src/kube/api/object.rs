@@ -35,6 +35,11 @@ pub fn list<'a>(object: &'a Value, path: &str) -> &'a [Value] {
     at(object, path).as_array().map_or(&[], Vec::as_slice)
 }
 
+/// The strings in the list at `path`.
+pub fn strings<'a>(object: &'a Value, path: &str) -> impl Iterator<Item = &'a str> + use<'a> {
+    list(object, path).iter().filter_map(Value::as_str)
+}
+
 /// The map at `path`, if there is one.
 pub fn map<'a>(object: &'a Value, path: &str) -> Option<&'a Map<String, Value>> {
     at(object, path).as_object()
@@ -74,6 +79,15 @@ pub fn remove(object: &mut Value, path: &str) -> Option<Value> {
         None => (object, path),
     };
     parent.as_object_mut()?.remove(last)
+}
+
+/// Makes the field at `path` in `to` what it is in `from`, which may mean removing it.
+pub fn copy(from: &Value, to: &mut Value, path: &str) {
+    match at(from, path) {
+        Value::Null if at(to, path).is_null() => {}
+        Value::Null => drop(remove(to, path)),
+        value => set(to, path, value.clone()),
+    }
 }
 
 /// `metadata.name`.

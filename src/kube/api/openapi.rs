@@ -101,13 +101,17 @@ fn merge_rules(name: &str, definition: &mut Value) {
         } else {
             "merge"
         });
-        if rule.merge_key.is_empty() {
-            property["x-kubernetes-list-type"] = json!("set");
-        } else {
+        if !rule.merge_key.is_empty() {
             property["x-kubernetes-patch-merge-key"] = json!(rule.merge_key);
-            property["x-kubernetes-list-type"] = json!("map");
-            property["x-kubernetes-list-map-keys"] = json!(rule.apply_keys);
         }
+        property["x-kubernetes-list-type"] = json!(match schema::apply_keys(name, field) {
+            None => "atomic",
+            Some([]) => "set",
+            Some(keys) => {
+                property["x-kubernetes-list-map-keys"] = json!(keys);
+                "map"
+            }
+        });
     }
 }
 
@@ -199,13 +203,15 @@ pub fn v3(registry: &Registry, group: &str, version: &str) -> Option<Value> {
         }
     }
     Some(
-        json!({"openapi": "3.0.0", "info": {"title": "Kubernetes", "version": crate::openapi::VERSION},
+        json!({"openapi": "3.0.0", "info": {"title": "Kubernetes", "version": schema_version()},
         "paths": paths, "components": {"schemas": schemas}}),
     )
 }
 
-/// The version that the documents and `/version` name.
-pub const VERSION: &str = "v1.32.4";
+/// The release whose schemas the documents contain, whichever version the server reports.
+pub fn schema_version() -> String {
+    crate::version::Version::default().release.to_string()
+}
 
 /// The available `/openapi/v3/…` paths.
 pub fn v3_index(registry: &Registry) -> Vec<(String, &str, &str)> {
@@ -251,6 +257,6 @@ pub fn v2(registry: &Registry) -> Value {
             );
         }
     }
-    json!({"swagger": "2.0", "info": {"title": "Kubernetes", "version": VERSION},
+    json!({"swagger": "2.0", "info": {"title": "Kubernetes", "version": schema_version()},
         "paths": paths, "definitions": definitions})
 }

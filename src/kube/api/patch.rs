@@ -34,26 +34,58 @@ pub fn json_patch(object: &Value, patch: &Value) -> Result<Value, PatchError> {
     Ok(result)
 }
 
-/// Applies an RFC 6902 patch as the API server does: `replace` also adds a missing field if its
-/// parent exists.
-pub fn json_patch_served(object: &Value, patch: &Value) -> Result<Value, PatchError> {
-    let mut result = object.clone();
-    let operations = patch.as_array().map_or(&[][..], Vec::as_slice);
+/// Applies RFC 6902 operations as the API server does; `None` if one of them fails. What they copy
+/// and move may not exceed `max_copied_bytes`.
+pub fn json_patch_served(
+    mut object: Value,
+    operations: &[Value],
+    mut max_copied_bytes: usize,
+) -> Option<Value> {
     for operation in operations {
-        let mut operation = operation.clone();
-        let path = operation["path"].as_str().unwrap_or("");
-        let around = path.rsplit_once('/').and_then(|(p, _)| result.pointer(p));
-        let adds = around.is_some_and(Value::is_object) && result.pointer(path).is_none();
-        if adds && operation["op"] == "replace" {
-            operation["op"] = Value::from("add");
+        let (mut op, mut path) = (
+            operation["op"].as_str()?,
+            operation["path"].as_str()?.to_owned(),
+        );
+        let (parent, last) = path.rsplit_once('/').unwrap_or_default();
+        // Beyond the RFC: a missing field is like null, and negative indexes count from the end.
+        match (object.pointer(parent)?, last.parse::<isize>()) {
+            (Value::Object(_), _) if object.pointer(&path).is_none() => match op {
+                "replace" => op = "add",
+                "test" if operation["value"].is_null() => continue,
+                _ => {}
+            },
+            (Value::Array(items), Ok(index @ ..0)) => {
+                let end = items.len() + usize::from(matches!(op, "add" | "copy" | "move"));
+                path = format!("{parent}/{}", end.checked_add_signed(index)?);
+            }
+            _ => {}
         }
-        result = json_patch(&result, &Value::Array(vec![operation]))?;
+        let mut placed = &operation["value"];
+        if matches!(op, "copy" | "move") {
+            placed = object.pointer(operation["from"].as_str()?)?;
+            max_copied_bytes = max_copied_bytes.checked_sub(weight(placed))?;
+        }
+        if path.matches('/').count() + go::json::depth(placed) > go::json::MAX_DEPTH {
+            return None;
+        }
+        let step = serde_json::json!([{"op": op, "path": path, "from": operation["from"], "value": operation["value"]}]);
+        let step: json_patch::Patch = serde_json::from_value(step).ok()?;
+        json_patch::patch(&mut object, &step).ok()?;
     }
-    if operations.is_empty() {
-        // The patch may be malformed.
-        return json_patch(object, patch);
+    Some(object)
+}
+
+/// The size of a value's text, with a surcharge for what its structure takes in memory.
+fn weight(value: &Value) -> usize {
+    16 + match value {
+        Value::String(text) => text.len(),
+        Value::Array(items) => items.iter().map(weight).sum(),
+        Value::Object(fields) => fields
+            .iter()
+            .map(|(key, part)| key.len() + weight(part))
+            .sum(),
+        _ => 0,
     }
-    Ok(result)
 }
 
 /// Applies an RFC 7386 merge patch.
@@ -143,12 +175,9 @@ mod tests {
         let replace = |path: &str| json!([{"op": "replace", "path": path, "value": 1}]);
         let object = json!({"spec": {}});
         assert!(json_patch(&object, &replace("/spec/a")).is_err());
-        assert_eq!(
-            json_patch_served(&object, &replace("/spec/a")),
-            Ok(json!({"spec": {"a": 1}}))
-        );
-        assert!(json_patch_served(&object, &replace("/status/a")).is_err());
-        assert!(json_patch_served(&object, &json!({})).is_err());
+        let served = |path| json_patch_served(object.clone(), &[replace(path)[0].take()], 0);
+        assert_eq!(served("/spec/a"), Some(json!({"spec": {"a": 1}})));
+        assert_eq!(served("/status/a"), None);
     }
 
     #[test]

@@ -79,3 +79,38 @@ pub fn fits_daemon(pod: &Value, node: &Value) -> (bool, bool) {
         matches && tolerates(&["NoExecute"]),
     )
 }
+
+/// Why a node is refused if [`affinity_matches`] is false.
+pub const AFFINITY_MISMATCH: &str = "node(s) didn't match Pod's node affinity/selector";
+
+/// Why a node is refused if [`ports_conflict`] is true for one of its Pods.
+pub const PORT_CONFLICT: &str = "node(s) didn't have free ports for the requested pod ports";
+
+/// Whether two Pods need the same port of their node.
+pub fn ports_conflict(pod: &Value, other: &Value) -> bool {
+    host_ports(pod).any(|(port, address)| {
+        host_ports(other).any(|(other_port, other_address)| {
+            port == other_port && address.zip(other_address).is_none_or(|(a, b)| a == b)
+        })
+    })
+}
+
+/// Each host port's number and protocol, and its address unless it listens on all.
+fn host_ports(pod: &Value) -> impl Iterator<Item = ((i64, &str), Option<&str>)> {
+    let field = if object::flag(pod, "spec.hostNetwork") {
+        "containerPort"
+    } else {
+        "hostPort"
+    };
+    let ports = list(pod, "spec.containers")
+        .iter()
+        .flat_map(|container| list(container, "ports"));
+    ports.filter_map(move |port| {
+        let number = object::int(port, field).filter(|number| *number > 0)?;
+        let address = Some(text(port, "hostIP")).filter(|ip| !matches!(*ip, "" | "0.0.0.0"));
+        Some((
+            (number, port["protocol"].as_str().unwrap_or("TCP")),
+            address,
+        ))
+    })
+}

@@ -13,7 +13,7 @@ pub type Amounts = BTreeMap<String, Quantity>;
 /// The requests of a Pod, its overhead included.
 #[must_use]
 pub fn requests(pod: &Value) -> Amounts {
-    let mut total = of_containers(pod, "requests");
+    let mut total = of_containers(&pod["spec"], "requests");
     of_pod(&mut total, pod, "requests");
     add(&mut total, &read(pod, "spec.overhead"));
     total
@@ -22,7 +22,7 @@ pub fn requests(pod: &Value) -> Amounts {
 /// A Pod's limits. Its overhead is only added to resources that have a limit.
 #[must_use]
 pub fn limits(pod: &Value) -> Amounts {
-    let mut total = of_containers(pod, "limits");
+    let mut total = of_containers(&pod["spec"], "limits");
     of_pod(&mut total, pod, "limits");
     let mut overhead = read(pod, "spec.overhead");
     overhead.retain(|name, _| total.get(name).is_some_and(|limit| *limit > Quantity::ZERO));
@@ -38,24 +38,31 @@ pub fn add(total: &mut Amounts, more: &Amounts) {
     }
 }
 
-fn read(object: &Value, path: &str) -> Amounts {
+/// The resource list at `path`; empty if it is missing.
+pub fn read(object: &Value, path: &str) -> Amounts {
     map(object, path)
         .into_iter()
         .flatten()
-        .filter_map(|(name, value)| Some((name.clone(), Quantity::parse(value.as_str()?)?)))
+        .filter_map(|(name, value)| {
+            // A static Pod's manifest can have plain numbers.
+            let amount = value
+                .as_str()
+                .map_or_else(|| Quantity::parse(&value.to_string()), Quantity::parse);
+            Some((name.clone(), amount?))
+        })
         .collect()
 }
 
 /// The larger of the containers' sum and the peak of any init container plus the sidecars started
 /// before it.
-fn of_containers(pod: &Value, kind: &str) -> Amounts {
+pub(crate) fn of_containers(spec: &Value, kind: &str) -> Amounts {
     let of = |container: &Value| read(container, &format!("resources.{kind}"));
     let mut total = Amounts::new();
-    for container in list(pod, "spec.containers") {
+    for container in list(spec, "containers") {
         add(&mut total, &of(container));
     }
     let (mut sidecars, mut most) = (Amounts::new(), Amounts::new());
-    for container in list(pod, "spec.initContainers") {
+    for container in list(spec, "initContainers") {
         let mut needed = of(container);
         if text(container, "restartPolicy") == "Always" {
             add(&mut total, &needed);
@@ -70,7 +77,8 @@ fn of_containers(pod: &Value, kind: &str) -> Amounts {
     total
 }
 
-fn raise(total: &mut Amounts, at_least: Amounts) {
+/// Raises each amount to its counterpart in `at_least`.
+pub fn raise(total: &mut Amounts, at_least: Amounts) {
     for (name, amount) in at_least {
         let have = total.entry(name).or_insert(amount);
         if amount > *have {
@@ -86,6 +94,38 @@ fn of_pod(total: &mut Amounts, pod: &Value, kind: &str) {
         matches!(name.as_str(), "cpu" | "memory") || name.starts_with("hugepages-")
     });
     total.extend(own);
+}
+
+/// The quality-of-service class that a Pod's resources give it.
+#[must_use]
+pub fn qos_class(pod: &Value) -> &'static str {
+    let spec = &pod["spec"];
+    let owners: Vec<&Value> = if map(spec, "resources").is_some_and(|own| !own.is_empty()) {
+        vec![spec]
+    } else {
+        list(spec, "containers")
+            .iter()
+            .chain(list(spec, "initContainers"))
+            .collect()
+    };
+    let mut classes = owners.into_iter().flat_map(|owner| {
+        ["cpu", "memory"].map(|name| {
+            let amount = |kind: &str| {
+                Quantity::parse(text(&owner["resources"][kind], name)).map_or(0, Quantity::milli)
+            };
+            match (amount("requests"), amount("limits")) {
+                (0, 0) => "BestEffort",
+                (request, limit) if request == limit => "Guaranteed",
+                _ => "Burstable",
+            }
+        })
+    });
+    let first = classes.next().unwrap_or("BestEffort");
+    if classes.all(|class| class == first) {
+        first
+    } else {
+        "Burstable"
+    }
 }
 
 #[cfg(test)]

@@ -3,15 +3,13 @@
 //! Field numbers are in `protobuf/fields.txt`, field types in [`crate::schema`].
 //! Source of the envelope: apimachinery `runtime/serializer/protobuf` (v0.32).
 
-use std::collections::HashMap;
-use std::sync::OnceLock;
-
 use base64::Engine as _;
 use k8s_openapi::api;
 use serde_json::{Map, Value, json};
 
 use crate::resources;
 use crate::schema::{self, Schema, Struct, Type};
+use crate::tags;
 
 /// Why a message couldn't be decoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -27,62 +25,9 @@ pub enum ProtobufError {
     /// A kind that is not known here.
     #[error("no kind is registered for the type in the message")]
     UnknownKind,
-}
-
-struct Field {
-    name: String,
-    /// The embedded structure whose fields are inlined here in JSON.
-    inline: Option<String>,
-}
-
-type Numbers = HashMap<&'static str, HashMap<u64, Field>>;
-
-fn numbers() -> &'static Numbers {
-    static NUMBERS: OnceLock<Numbers> = OnceLock::new();
-    NUMBERS.get_or_init(|| {
-        let mut numbers = Numbers::new();
-        for line in include_str!("protobuf/fields.txt").lines() {
-            let mut words = line.split(' ');
-            let Some(name) = words.next().filter(|name| !name.starts_with('#')) else {
-                continue;
-            };
-            let fields = words.filter_map(|word| {
-                let (field, rest) = word.split_once('=')?;
-                let (number, inline) = match rest.split_once(':') {
-                    Some((number, inline)) => (number, Some(inline.to_string())),
-                    None => (rest, None),
-                };
-                let field = Field {
-                    name: field.to_string(),
-                    inline,
-                };
-                Some((number.parse().ok()?, field))
-            });
-            numbers.insert(name, fields.collect());
-        }
-        numbers
-    })
-}
-
-/// `core.v1.Pod` for `io.k8s.api.core.v1.Pod`.
-fn table_name(definition: &str) -> &str {
-    definition
-        .strip_prefix("io.k8s.api.")
-        .or_else(|| definition.strip_prefix("io.k8s.apimachinery.pkg.apis."))
-        .unwrap_or(definition)
-}
-
-/// A field's position in the named definition. The second number is its position within an inlined
-/// structure.
-pub(crate) fn place(definition: &str, field: &str) -> Option<(u64, u64)> {
-    let fields = numbers().get(table_name(definition))?;
-    fields.iter().find_map(|(number, known)| {
-        if known.name == field {
-            return Some((*number, 0));
-        }
-        let inner = place(known.inline.as_deref()?, field)?;
-        Some((*number, inner.0))
-    })
+    /// The message exceeds the caller's limit.
+    #[error("document contains too many values")]
+    TooLarge,
 }
 
 struct Reader<'a>(&'a [u8]);
@@ -149,8 +94,8 @@ fn text(bytes: &[u8]) -> Value {
     Value::from(String::from_utf8_lossy(bytes).into_owned())
 }
 
-/// Reads a whole message with its envelope.
-pub fn decode(bytes: &[u8]) -> Result<Value, ProtobufError> {
+/// Reads a whole message with its envelope, if it has at most `max_values` values.
+pub fn decode(bytes: &[u8], mut max_values: usize) -> Result<Value, ProtobufError> {
     let body = bytes.strip_prefix(b"k8s\0").ok_or(ProtobufError::Prefix)?;
     let (mut api_version, mut kind, mut raw) = (String::new(), String::new(), &[][..]);
     let mut reader = Reader(body);
@@ -180,7 +125,7 @@ pub fn decode(bytes: &[u8]) -> Result<Value, ProtobufError> {
     };
     let root = root.ok_or(ProtobufError::UnknownKind)?;
     let mut object = Map::new();
-    message(&root, table_name(&root.name), raw, &mut object)?;
+    message(&root, &root.name, raw, &mut object, &mut max_values)?;
     object.insert("apiVersion".to_string(), json!(api_version));
     object.insert("kind".to_string(), json!(kind));
     Ok(Value::Object(object))
@@ -207,25 +152,24 @@ fn message(
     table: &str,
     bytes: &[u8],
     out: &mut Map<String, Value>,
+    left: &mut usize,
 ) -> Result<(), ProtobufError> {
-    let Some(fields) = numbers().get(table) else {
-        return Ok(());
-    };
+    let fields = tags::of(table);
     let mut reader = Reader(bytes);
     while let Some((number, content)) = reader.field()? {
-        let Some(field) = fields.get(&number) else {
+        let Some(field) = fields.iter().find(|tag| tag.number == number) else {
             continue;
         };
-        let Some(kind) = shape.fields.get(&field.name) else {
+        let Some(kind) = shape.fields.get(field.name) else {
             if let (Some(inline), Wire::Bytes(inner)) = (&field.inline, content) {
-                message(shape, inline, inner, out)?;
+                message(shape, inline, inner, out, left)?;
             }
             continue;
         };
         match kind {
             Type::List(item) => {
-                let value = value(item, content, "")?.unwrap_or_else(|| empty(item));
-                let list = out.entry(field.name.clone()).or_insert_with(|| json!([]));
+                let value = value(item, content, "", left)?.unwrap_or_else(|| empty(item));
+                let list = out.entry(field.name).or_insert_with(|| json!([]));
                 if let Value::Array(items) = list {
                     items.push(value);
                 }
@@ -234,13 +178,16 @@ fn message(
                 let Wire::Bytes(entry) = content else {
                     return Err(ProtobufError::Malformed);
                 };
-                let (key, value) = map_entry(item, entry)?;
-                let map = out.entry(field.name.clone()).or_insert_with(|| json!({}));
+                let (key, value) = map_entry(item, entry, left)?;
+                let map = out.entry(field.name).or_insert_with(|| json!({}));
                 map[key] = value;
             }
             kind => {
-                if let Some(value) = value(kind, content, &field.name)? {
-                    out.insert(field.name.clone(), value);
+                // Unlike JSON, protobuf has every field that isn't a pointer.
+                let is_set =
+                    |value: &Value| field.pointer || value.is_object() || *value != empty(kind);
+                if let Some(value) = value(kind, content, field.name, left)?.filter(is_set) {
+                    out.insert(field.name.to_owned(), value);
                 }
             }
         }
@@ -258,7 +205,11 @@ fn empty(kind: &Type) -> Value {
     }
 }
 
-fn map_entry(item: &Type, bytes: &[u8]) -> Result<(String, Value), ProtobufError> {
+fn map_entry(
+    item: &Type,
+    bytes: &[u8],
+    left: &mut usize,
+) -> Result<(String, Value), ProtobufError> {
     let (mut key, mut found) = (String::new(), None);
     let mut reader = Reader(bytes);
     while let Some((number, content)) = reader.field()? {
@@ -271,11 +222,13 @@ fn map_entry(item: &Type, bytes: &[u8]) -> Result<(String, Value), ProtobufError
                         let mut items = Vec::new();
                         let mut reader = Reader(bytes);
                         while let Some((_, content)) = reader.field()? {
-                            items.push(value(inner, content, "")?.unwrap_or_else(|| empty(inner)));
+                            items.push(
+                                value(inner, content, "", left)?.unwrap_or_else(|| empty(inner)),
+                            );
                         }
                         Some(Value::Array(items))
                     }
-                    (item, content) => value(item, content, "")?,
+                    (item, content) => value(item, content, "", left)?,
                 };
             }
             _ => {}
@@ -284,78 +237,24 @@ fn map_entry(item: &Type, bytes: &[u8]) -> Result<(String, Value), ProtobufError
     Ok((key, found.unwrap_or_else(|| empty(item))))
 }
 
-/// Numbers that are pointers in Go, so zero is an explicit value.
-const MEANT_ZERO: [&str; 22] = [
-    "replicas",
-    "terminationGracePeriodSeconds",
-    "runAsUser",
-    "runAsGroup",
-    "fsGroup",
-    "revisionHistoryLimit",
-    "progressDeadlineSeconds",
-    "backoffLimit",
-    "parallelism",
-    "completions",
-    "ttlSecondsAfterFinished",
-    "activeDeadlineSeconds",
-    "tolerationSeconds",
-    "gracePeriodSeconds",
-    "expirationSeconds",
-    "value",
-    "successfulJobsHistoryLimit",
-    "failedJobsHistoryLimit",
-    "defaultMode",
-    "mode",
-    "minReplicas",
-    "partition",
-];
-
-/// Booleans that are pointers in Go, so false is an explicit value.
-const MEANT_FALSE: [&str; 22] = [
-    "automountServiceAccountToken",
-    "enableServiceLinks",
-    "allowPrivilegeEscalation",
-    "privileged",
-    "runAsNonRoot",
-    "readOnlyRootFilesystem",
-    "immutable",
-    "suspend",
-    "optional",
-    "controller",
-    "blockOwnerDeletion",
-    "shareProcessNamespace",
-    "setHostnameAsFQDN",
-    "hostUsers",
-    "allowVolumeExpansion",
-    "manualSelector",
-    "orphanDependents",
-    "ready",
-    "serving",
-    "terminating",
-    "allocateLoadBalancerNodePorts",
-    "allowed",
-];
-
-/// One value; `None` for what Go's JSON form would leave out. `field` is empty for items of lists
-/// and maps, which are never left out.
-fn value(kind: &Type, content: Wire<'_>, field: &str) -> Result<Option<Value>, ProtobufError> {
-    let item = field.is_empty();
+/// One value; `None` if it is null in JSON. `field` is empty for items of lists and maps.
+fn value(
+    kind: &Type,
+    content: Wire<'_>,
+    field: &str,
+    left: &mut usize,
+) -> Result<Option<Value>, ProtobufError> {
+    *left = left.checked_sub(1).ok_or(ProtobufError::TooLarge)?;
     Ok(match (kind, content) {
-        (Type::Text, Wire::Bytes(bytes)) => {
-            let meant = item || !bytes.is_empty() || field == "storageClassName";
-            meant.then(|| text(bytes))
-        }
+        (Type::Text, Wire::Bytes(bytes)) => Some(text(bytes)),
         (Type::Bytes, Wire::Bytes(bytes)) => Some(json!(
             base64::engine::general_purpose::STANDARD.encode(bytes)
         )),
         (Type::Integer(_), Wire::Varint(number)) => {
             // Negative numbers are sign-extended to 64 bits.
-            let number = number as i64;
-            (item || number != 0 || MEANT_ZERO.contains(&field)).then(|| json!(number))
+            Some(json!(number as i64))
         }
-        (Type::Boolean, Wire::Varint(number)) => {
-            (item || number != 0 || MEANT_FALSE.contains(&field)).then(|| json!(number != 0))
-        }
+        (Type::Boolean, Wire::Varint(number)) => Some(json!(number != 0)),
         (Type::Number, Wire::Fixed(bits)) => Some(json!(f64::from_bits(bits))),
         (Type::IntOrString, Wire::Bytes(bytes)) => Some(int_or_string(bytes)?),
         (Type::Quantity, Wire::Bytes(bytes)) => {
@@ -374,14 +273,15 @@ fn value(kind: &Type, content: Wire<'_>, field: &str) -> Result<Option<Value>, P
             let mut found = None;
             while let Some((_, content)) = reader.field()? {
                 if let Wire::Bytes(raw) = content {
-                    found = serde_json::from_slice(raw).ok();
+                    found = go::json::parse(raw, *left, &mut |_, _| *left = left.saturating_sub(1))
+                        .ok();
                 }
             }
             found
         }
         (Type::Struct(shape), Wire::Bytes(bytes)) => {
             let mut inner = Map::new();
-            message(shape, table_name(&shape.name), bytes, &mut inner)?;
+            message(shape, &shape.name, bytes, &mut inner, left)?;
             Some(Value::Object(inner))
         }
         _ => return Err(ProtobufError::Malformed),
@@ -416,10 +316,7 @@ fn time(bytes: &[u8], field: &str) -> Result<Option<Value>, ProtobufError> {
             _ => {}
         }
     }
-    let micro = matches!(
-        field,
-        "renewTime" | "acquireTime" | "eventTime" | "lastObservedTime"
-    );
+    let micro = crate::time::has_microseconds(field);
     Ok(Some(json!(if micro {
         crate::time::rfc3339_micro(
             seconds
@@ -449,27 +346,15 @@ mod tests {
         let kind = [field(1, b"v1"), field(2, b"ConfigMap")].concat();
         let bytes = [b"k8s\0".to_vec(), field(1, &kind), field(2, &raw)].concat();
         assert_eq!(
-            decode(&bytes),
+            decode(&bytes, 100),
             Ok(
                 json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}, "data": {"k": "v"}})
             )
         );
-        assert_eq!(decode(b"{}"), Err(ProtobufError::Prefix));
+        assert_eq!(decode(b"{}", 100), Err(ProtobufError::Prefix));
         assert_eq!(
-            decode(&bytes[..bytes.len() - 1]),
+            decode(&bytes[..bytes.len() - 1], 100),
             Err(ProtobufError::Malformed)
         );
-    }
-
-    #[test]
-    fn every_structure_of_the_schemas_has_numbers() {
-        for resource in resources::Registry::builtin().iter() {
-            let root = resource.shape().expect("a schema");
-            assert!(
-                numbers().contains_key(table_name(&root.name)),
-                "{}",
-                root.name
-            );
-        }
     }
 }

@@ -26,6 +26,13 @@ impl PartialOrd for Quantity {
 const NANO: i128 = 1_000_000_000;
 
 impl Quantity {
+    /// Rounds away from zero to thousandths, the precision of resource lists.
+    pub(crate) fn rounded_to_milli(self) -> Quantity {
+        const MILLI: i128 = NANO / 1000;
+        let nano = self.nano.saturating_add(self.nano.signum() * (MILLI - 1)) / MILLI * MILLI;
+        Quantity { nano, ..self }
+    }
+
     /// Zero, in decimal form.
     pub const ZERO: Quantity = Quantity {
         nano: 0,
@@ -93,6 +100,14 @@ impl Quantity {
                 self.format
             },
         }
+    }
+
+    /// The difference, in the same form as [`Quantity::plus`].
+    pub fn minus(self, other: Quantity) -> Quantity {
+        self.plus(Quantity {
+            nano: other.nano.saturating_neg(),
+            ..other
+        })
     }
 
     /// Converts to the notation of `other`. If that differs, the value is rounded up to whole

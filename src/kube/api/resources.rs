@@ -13,12 +13,13 @@ use serde_json::Value;
 use crate::object::set;
 use crate::schema::{self, DecodeError, Schema, Struct};
 use crate::table::Printer;
-use crate::validate::{self, FieldError, NameFormat, Rules, dns_subdomain};
+use crate::validate::Validation;
 
 mod builder;
 mod builtin;
 pub mod discovery;
 mod registry;
+mod write;
 
 pub use builtin::*;
 pub use registry::{RegisterError, Registry};
@@ -56,17 +57,22 @@ pub struct Resource {
     pub keeps_initial_status: bool,
     /// Whether objects expire after the API server's `--event-ttl`.
     pub expires: bool,
+    /// Whether a PUT creates the object if it doesn't exist.
+    pub create_on_update: bool,
+    /// Whether a PUT must carry a `resourceVersion`.
+    pub needs_resource_version: bool,
     /// Its table columns.
     pub printer: Printer,
     pub(crate) schema: Option<Schema>,
     defaults: fn(&mut Value),
-    name_format: NameFormat,
-    rules: Rules,
+    strategy: crate::strategy::Strategy,
+    validation: Validation,
     conversion: Option<Conversion>,
 }
 
 /// Converts between a served version and the one in etcd.
 struct Conversion {
+    stored: Arc<Resource>,
     from_storage: fn(&Value) -> Value,
     to_storage: fn(&Value) -> Value,
 }
@@ -77,7 +83,7 @@ pub struct Subresource {
     /// The last segment of its path.
     pub name: Cow<'static, str>,
     /// Empty if the subresource is known only from discovery.
-    verbs: &'static [&'static str],
+    pub verbs: &'static [&'static str],
     /// Group, version and kind of its body; `None` if that is the object itself.
     body: Option<[&'static str; 3]>,
 }
@@ -143,8 +149,10 @@ impl Resource {
             schema: None,
             printer: Printer::default(),
             defaults: |_| {},
-            name_format: dns_subdomain,
-            rules: |_| {},
+            strategy: |_, _| {},
+            validation: Validation::DEFAULT,
+            create_on_update: false,
+            needs_resource_version: false,
             conversion: None,
         }
     }
@@ -228,14 +236,30 @@ impl Resource {
             .map_or(Ok(Vec::new()), |shape| schema::decode_as(&shape, object))
     }
 
-    /// Fills in the defaults of a decoded object.
+    /// The version of this kind whose objects are in etcd.
+    pub fn stored_version(&self) -> &Resource {
+        self.conversion
+            .as_ref()
+            .map_or(self, |conversion| &conversion.stored)
+    }
+
+    /// Fills in the defaults of a decoded object in its stored version, and adds or drops zero
+    /// values as Kubernetes' JSON does.
     pub fn apply_defaults(&self, object: &mut Value) {
+        if let Some(shape) = self.stored_version().shape() {
+            crate::defaults::normalize(&shape, object);
+        }
         (self.defaults)(object);
     }
 
-    /// Lists what is wrong with a decoded and defaulted object. `old` is `None` on creation.
-    pub fn validate(&self, object: &Value, old: Option<&Value>) -> Vec<FieldError> {
-        validate::object(self.name_format, self.rules, object, old)
+    /// An object of this kind in which nothing is set.
+    pub fn blank(&self) -> Value {
+        let mut blank = self
+            .shape()
+            .map(|shape| crate::defaults::zero(&shape))
+            .unwrap_or_default();
+        blank["metadata"] = serde_json::Map::new().into();
+        self.typed(&blank)
     }
 
     /// A copy of `object` with `apiVersion` and `kind`, which the items of a list lack.
@@ -249,7 +273,11 @@ impl Resource {
     /// Converts an object from etcd to this resource's version.
     pub fn to_served(&self, object: &Value) -> Value {
         if let Some(conversion) = &self.conversion {
-            return (conversion.from_storage)(object);
+            let mut object = (conversion.from_storage)(object);
+            if let Some(shape) = self.shape() {
+                crate::defaults::normalize(&shape, &mut object);
+            }
+            return object;
         }
         let mut object = object.clone();
         if !self.is_builtin() {

@@ -5,12 +5,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use go::json::type_name as json_name;
 use serde_json::{Map, Value};
 
 mod rules;
 mod source;
 
-pub use rules::{ListRule, list_rule, replaced, retains_keys};
+pub use rules::{ListRule, apply_keys, is_atomic, list_rule, replaced, retains_keys};
 pub(crate) use source::Schema;
 
 /// The type of one field.
@@ -50,7 +51,7 @@ pub struct Struct {
     /// Fields by JSON name.
     pub fields: BTreeMap<String, Type>,
     /// Whether other fields are kept instead of pruned.
-    keeps_unknown: bool,
+    pub(crate) keeps_unknown: bool,
 }
 
 impl Struct {
@@ -179,7 +180,7 @@ fn decode_value(
                     let at = match error {
                         base64::DecodeError::InvalidByte(at, _)
                         | base64::DecodeError::InvalidLastSymbol(at, _) => at,
-                        _ => compact.len(),
+                        _ => compact.len() / 4 * 4,
                     };
                     Err(DecodeError(format!(
                         "illegal base64 data at input byte {at}"
@@ -196,7 +197,7 @@ fn decode_value(
                 )))
             }
         }
-        (Type::Quantity, Value::String(_) | Value::Number(_)) => {
+        (Type::Quantity, _) => {
             let text = match &*value {
                 Value::String(text) => text.clone(),
                 other => other.to_string(),
@@ -225,7 +226,12 @@ fn decode_value(
                 if element.is_null() {
                     *element = zero(item);
                 }
-                decode_value(item, element, owner, &format!("{path}.{key}"), unknown)?;
+                // Go's type errors don't name the keys of maps.
+                let below = match **item {
+                    Type::Struct(_) => &format!("{path}.{key}"),
+                    _ => path,
+                };
+                decode_value(item, element, owner, below, unknown)?;
             }
             Ok(())
         }
@@ -261,14 +267,14 @@ fn strip_indexes(path: &str) -> String {
     plain
 }
 
-fn json_name(value: &Value) -> &'static str {
+/// The Go type of a value that was decoded without a schema.
+pub(crate) fn dynamic_type(value: &Value) -> &'static str {
     match value {
-        Value::Null => "null",
-        Value::Bool(_) => "bool",
-        Value::Number(_) => "number",
-        Value::String(_) => "string",
-        Value::Array(_) => "array",
-        Value::Object(_) => "object",
+        Value::Number(number) if number.is_f64() => "float64",
+        Value::Number(_) => "int64",
+        Value::Array(_) => "[]interface {}",
+        Value::Object(_) => "map[string]interface {}",
+        other => json_name(other),
     }
 }
 
@@ -290,10 +296,11 @@ fn go_type(kind: &Type) -> String {
         Type::Integer(bits) => format!("int{bits}"),
         Type::Boolean => "bool".to_string(),
         Type::Number => "float64".to_string(),
-        Type::IntOrString => "intstr.IntOrString".to_string(),
+        Type::IntOrString => "int32".to_string(),
         Type::Quantity => "resource.Quantity".to_string(),
-        Type::Time => "v1.Time".to_string(),
+        Type::Time => "string".to_string(),
         Type::List(item) => format!("[]{}", go_type(item)),
+        Type::Map(item) if **item == Type::Quantity => "v1.ResourceList".to_string(),
         Type::Map(item) => format!("map[string]{}", go_type(item)),
         Type::Struct(inner) => go_name(&inner.name),
     }

@@ -1,11 +1,11 @@
 //! Label and field selectors.
 //!
 //! Source of the grammar and of the error texts: apimachinery `labels/selector.go`
-//! and `fields/selector.go` (v0.32).
+//! and `fields/selector.go` (0.37).
 
 use serde_json::{Map, Value};
 
-use crate::object::{list, text};
+use crate::object::{at, list, text};
 
 /// A selector syntax error.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -119,6 +119,32 @@ fn equalities(labels: Option<&Map<String, Value>>) -> Vec<Requirement> {
 }
 
 impl Requirement {
+    fn checked(mut self) -> Result<Requirement, SelectorError> {
+        self.values.sort();
+        self.values.dedup();
+        let numeric = matches!(self.operator, Operator::GreaterThan | Operator::LessThan);
+        let mut errors = Vec::new();
+        for (index, value) in self.values.iter().enumerate() {
+            if numeric && value.parse::<i64>().is_err() {
+                let why = "for 'Gt', 'Lt' operators, the value must be an integer";
+                errors.push(invalid(&format!("values[{index}]"), value, why));
+            }
+            let why = crate::names::label_value(value).join("; ");
+            if !why.is_empty() {
+                errors.push(invalid(
+                    &format!("values[{index}][{}]", self.key),
+                    value,
+                    &why,
+                ));
+            }
+        }
+        match errors.as_slice() {
+            [] => Ok(self),
+            [only] => Err(SelectorError(only.clone())),
+            all => Err(SelectorError(format!("[{}]", all.join(", ")))),
+        }
+    }
+
     fn matches(&self, labels: &Value) -> bool {
         let value = labels.get(&self.key).and_then(Value::as_str);
         let number = |text: &str| text.parse::<i64>().ok();
@@ -196,17 +222,20 @@ impl Parser {
         if self.tokens.is_empty() {
             return Ok(requirements);
         }
+        if !is_word(self.peek()) && self.peek() != "!" {
+            return Err(self.expected("!, identifier, or 'end of string'"));
+        }
         loop {
-            requirements.push(self.requirement()?);
+            let wrap = |error| SelectorError(format!("unable to parse requirement: {error}"));
+            requirements.push(
+                self.requirement()
+                    .and_then(Requirement::checked)
+                    .map_err(wrap)?,
+            );
             match self.next().as_str() {
                 "" => return Ok(requirements),
                 "," if is_word(self.peek()) || self.peek() == "!" => {}
-                "," => {
-                    return Err(SelectorError(format!(
-                        "found '{}', expected: identifier after ','",
-                        self.peek()
-                    )));
-                }
+                "," => return Err(self.expected("identifier after ','")),
                 other => {
                     return Err(SelectorError(format!(
                         "found '{other}', expected: ',' or 'end of string'"
@@ -224,13 +253,12 @@ impl Parser {
         let key = self.next();
         if !is_word(&key) {
             return Err(SelectorError(format!(
-                "found '{key}', expected: !, identifier, or 'end of string'"
+                "found '{key}', expected: identifier"
             )));
         }
-        if let Some(problem) = crate::names::qualified_name(&key).first() {
-            return Err(SelectorError(format!(
-                "<nil>: Invalid value: \"{key}\": {problem}"
-            )));
+        let problems = crate::names::qualified_name(&key).join("; ");
+        if !problems.is_empty() {
+            return Err(SelectorError(invalid("<nil>", &key, &problems)));
         }
         let requirement = |operator, values| {
             Ok(Requirement {
@@ -247,10 +275,10 @@ impl Parser {
         }
         let operator = self.next();
         match operator.as_str() {
-            "=" | "==" => requirement(Operator::In, vec![self.exact()]),
-            "!=" => requirement(Operator::NotIn, vec![self.exact()]),
-            ">" => requirement(Operator::GreaterThan, vec![self.exact()]),
-            "<" => requirement(Operator::LessThan, vec![self.exact()]),
+            "=" | "==" => requirement(Operator::In, vec![self.exact()?]),
+            "!=" => requirement(Operator::NotIn, vec![self.exact()?]),
+            ">" => requirement(Operator::GreaterThan, vec![self.exact()?]),
+            "<" => requirement(Operator::LessThan, vec![self.exact()?]),
             "in" => requirement(Operator::In, self.values()?),
             "notin" => requirement(Operator::NotIn, self.values()?),
             other => Err(SelectorError(format!(
@@ -259,12 +287,16 @@ impl Parser {
         }
     }
 
+    fn expected(&self, what: &str) -> SelectorError {
+        SelectorError(format!("found '{}', expected: {what}", self.peek()))
+    }
+
     /// One value; it may be empty (`a=`).
-    fn exact(&mut self) -> String {
-        if is_word(self.peek()) {
-            self.next()
-        } else {
-            String::new()
+    fn exact(&mut self) -> Result<String, SelectorError> {
+        match self.peek() {
+            "" | "," => Ok(String::new()),
+            word if is_word(word) => Ok(self.next()),
+            _ => Err(self.expected("identifier")),
         }
     }
 
@@ -275,19 +307,25 @@ impl Parser {
         }
         let mut values = Vec::new();
         loop {
-            let token = self.next();
-            match token.as_str() {
-                ")" => return Ok(values),
-                "," => {}
-                "" => {
-                    return Err(SelectorError(
-                        "found '', expected: ',', ')' or identifier".to_string(),
-                    ));
-                }
-                _ => values.push(token),
+            let value = match self.peek() {
+                "," | ")" => String::new(),
+                word if is_word(word) => self.next(),
+                _ if values.is_empty() => return Err(self.expected("',', ')' or identifier")),
+                _ => return Err(self.expected("',', or identifier")),
+            };
+            values.push(value);
+            if !matches!(self.peek(), "," | ")") {
+                return Err(self.expected("',' or ')'"));
+            }
+            if self.next() == ")" {
+                return Ok(values);
             }
         }
     }
+}
+
+fn invalid(path: &str, value: &str, why: &str) -> String {
+    format!("{path}: Invalid value: {}: {why}", go::quote(value))
 }
 
 /// Requirements on fields that must all hold.
@@ -301,7 +339,13 @@ impl FieldSelector {
     /// Parses `a.b=c,d!=e`.
     pub fn parse(text: &str) -> Result<FieldSelector, SelectorError> {
         let mut terms = Vec::new();
-        for term in text.split(',').filter(|term| !term.is_empty()) {
+        let mut escaped = false;
+        let separator = |c| {
+            let separates = c == ',' && !escaped;
+            escaped = c == '\\' && !escaped;
+            separates
+        };
+        for term in text.split(separator).filter(|term| !term.is_empty()) {
             let (field, value, equal) = if let Some((field, value)) = term.split_once("!=") {
                 (field, value, false)
             } else if let Some((field, value)) = term.split_once("==") {
@@ -313,29 +357,37 @@ impl FieldSelector {
                     "invalid selector: '{text}'; can't understand '{term}'"
                 )));
             };
-            terms.push((field.to_string(), value.to_string(), equal));
+            if !field.is_empty() || !value.is_empty() {
+                terms.push((field.to_string(), unescape(value)?, equal));
+            }
         }
         Ok(FieldSelector { terms })
     }
 
     /// Refuses fields that the kind can't be selected by, with the server's text.
-    pub fn check(&self, selectable: &[String]) -> Result<(), SelectorError> {
-        for (field, _, _) in &self.terms {
-            if field == "metadata.name"
-                || field == "metadata.namespace"
-                || selectable.contains(field)
-            {
-                continue;
-            }
-            return Err(SelectorError(if selectable.is_empty() {
-                format!(
-                    "\"{field}\" is not a known field selector: only \"metadata.name\", \"metadata.namespace\""
-                )
-            } else {
-                format!("field label not supported: {field}")
-            }));
-        }
-        Ok(())
+    pub fn check(
+        &self,
+        kind: &str,
+        namespaced: bool,
+        selectable: &[String],
+    ) -> Result<(), SelectorError> {
+        let known = |field: &String| match field.as_str() {
+            "metadata.name" => true,
+            "metadata.namespace" => namespaced || selectable.is_empty(),
+            _ => selectable.contains(field),
+        };
+        let Some((field, ..)) = self.terms.iter().find(|term| !known(&term.0)) else {
+            return Ok(());
+        };
+        Err(SelectorError(if selectable.is_empty() {
+            format!(
+                "\"{field}\" is not a known field selector: only \"metadata.name\", \"metadata.namespace\""
+            )
+        } else if kind == "Job" {
+            format!("field label \"{field}\" not supported for Job")
+        } else {
+            format!("field label not supported: {field}")
+        }))
     }
 
     /// The value every match must have in that field, if the selector asks for one.
@@ -354,18 +406,37 @@ impl FieldSelector {
     }
 }
 
+fn unescape(value: &str) -> Result<String, SelectorError> {
+    let (mut plain, mut chars) = (String::new(), value.chars());
+    let fail = |why: &str| Err(SelectorError(format!("invalid field selector: {why}")));
+    while let Some(c) = chars.next() {
+        plain.push(match c {
+            '=' => return fail("unescaped character in value: 61"),
+            '\\' => match chars.next() {
+                Some(c @ ('\\' | ',' | '=')) => c,
+                other => {
+                    return fail(&format!(
+                        "invalid escape sequence: \\{}",
+                        String::from_iter(other)
+                    ));
+                }
+            },
+            c => c,
+        });
+    }
+    Ok(plain)
+}
+
+/// A selectable field of a stored object.
 fn field_text(object: &Value, field: &str) -> String {
     let value = match field {
-        "source" => crate::object::at(object, "source.component"),
-        "reportingComponent" if object.get("reportingController").is_some() => {
-            crate::object::at(object, "reportingController")
-        }
-        // Events of both API groups are selected by the older names.
-        field if field.starts_with("involvedObject.") && object.get("regarding").is_some() => {
-            return crate::object::text(object, &field.replacen("involvedObject", "regarding", 1))
-                .to_string();
-        }
-        field => crate::object::at(object, field),
+        "source" if !text(object, "source.component").is_empty() => at(object, "source.component"),
+        "source" | "reportingController" => at(object, "reportingComponent"),
+        "status.successful" => at(object, "status.succeeded"),
+        field => match field.strip_prefix("regarding.") {
+            Some(rest) => at(&object["involvedObject"], rest),
+            None => at(object, field),
+        },
     };
     match value {
         Value::String(text) => text.clone(),
@@ -374,6 +445,7 @@ fn field_text(object: &Value, field: &str) -> String {
         Value::Null if matches!(field, "spec.unschedulable" | "spec.hostNetwork") => {
             "false".to_string()
         }
+        Value::Null if matches!(field, "status.successful" | "status.replicas") => "0".to_string(),
         _ => String::new(),
     }
 }

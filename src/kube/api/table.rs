@@ -1,6 +1,6 @@
 //! Server-side tables: the columns `kubectl get` shows, equal to the real server's.
 //!
-//! Source of columns and cells: `pkg/printers/internalversion/printers.go` of 1.32.
+//! Source of columns and cells: `pkg/printers/internalversion/printers.go` of 1.37.
 
 use std::borrow::Cow;
 
@@ -9,9 +9,11 @@ use serde_json::{Value, json};
 use crate::jsonpath::{JsonPath, JsonPathError};
 use crate::object::{self, at, int, list, text};
 
+pub(crate) mod flow;
 pub(crate) mod pod;
 pub(crate) mod rows;
 pub(crate) mod scaler;
+pub(crate) mod storage;
 pub(crate) mod workload;
 
 /// A column of a table.
@@ -61,6 +63,23 @@ impl Column {
         self
     }
 
+    fn definition(&self) -> Value {
+        let is_name = self.source == Source::Name || self.name == "Attacher";
+        let mut known = include_str!("table/descriptions.txt").lines();
+        let description = match &self.source {
+            Source::Path(path) => Some(format!("The value of {path}.")),
+            _ => known.find_map(|line| {
+                Some(
+                    line.strip_prefix(&*self.name)?
+                        .strip_prefix(": ")?
+                        .to_owned(),
+                )
+            }),
+        };
+        json!({"name": self.name, "type": self.kind, "format": if is_name { "name" } else { "" },
+            "description": description.unwrap_or_default(), "priority": self.priority})
+    }
+
     fn cell(&self, object: &Value, now: i64) -> Option<Value> {
         Some(match &self.source {
             Source::Name => json!(object::name(object)),
@@ -99,6 +118,10 @@ pub(crate) const fn string(name: &'static str) -> Column {
 
 pub(crate) const fn integer(name: &'static str) -> Column {
     column(name, "integer", Source::Computed)
+}
+
+pub(crate) const fn boolean(name: &'static str) -> Column {
+    column(name, "boolean", Source::Computed)
 }
 
 pub(crate) const fn wide(name: &'static str) -> Column {
@@ -218,34 +241,49 @@ fn number(object: &Value, path: &str) -> Value {
 }
 
 /// The whole `meta.k8s.io/v1` Table of some objects. `include` is the query
-/// parameter `includeObject`: `None`, `Metadata` (the default) or `Object`.
+/// parameter `includeObject`: `None`, `Metadata` (the default) or `Object`. `list_meta` is `None`
+/// for a single object.
 pub fn table(
     printer: &Printer,
     objects: &[Value],
-    list_meta: Value,
+    list_meta: Option<Value>,
     include: &str,
     version: &str,
     now: i64,
 ) -> Value {
-    let definitions: Vec<Value> = printer
-        .columns
-        .iter()
-        .map(|column| {
-            let format = if column.source == Source::Name {
-                "name"
-            } else {
-                ""
-            };
-            json!({"name": column.name, "type": column.kind, "format": format,
-                "description": "", "priority": column.priority})
-        })
-        .collect();
-    let rows: Vec<Value> = objects
-        .iter()
-        .map(|object| row(printer, object, include, version, now))
-        .collect();
+    let is_list = list_meta.is_some();
+    let list_meta = list_meta.unwrap_or_else(
+        || json!({"resourceVersion": objects.first().map(object::resource_version)}),
+    );
+    let definitions: Vec<Value> = printer.columns.iter().map(Column::definition).collect();
+    let mut rows = Vec::new();
+    for object in objects {
+        let mut row = row(printer, object, include, version, now);
+        if is_default_class(object, if is_list { objects } else { &[] }) {
+            row["cells"][0] = format!("{} (default)", object::name(object)).into();
+        }
+        rows.push(row);
+    }
     json!({"kind": "Table", "apiVersion": format!("meta.k8s.io/{version}"),
         "metadata": list_meta, "columnDefinitions": definitions, "rows": rows})
+}
+
+/// Of the default StorageClasses in a list, only the newest takes effect.
+fn is_default_class(class: &Value, list: &[Value]) -> bool {
+    let marked = |class: &Value, prefix: &str| {
+        object::annotation(class, &format!("{prefix}.kubernetes.io/is-default-class")) == "true"
+    };
+    match text(class, "kind") {
+        "IngressClass" => marked(class, "ingressclass"),
+        "StorageClass" => {
+            let defaults = list
+                .iter()
+                .rev()
+                .filter(|c| marked(c, "storageclass") || marked(c, "storageclass.beta"));
+            defaults.max_by_key(|class| text(class, "metadata.creationTimestamp")) == Some(class)
+        }
+        _ => false,
+    }
 }
 
 fn row(printer: &Printer, object: &Value, include: &str, version: &str, now: i64) -> Value {
@@ -258,7 +296,7 @@ fn row(printer: &Printer, object: &Value, include: &str, version: &str, now: i64
         }
     }
     match include {
-        "None" => {}
+        "None" => row["object"] = Value::Null,
         "Object" => row["object"] = object.clone(),
         _ => {
             row["object"] = json!({"kind": "PartialObjectMetadata",

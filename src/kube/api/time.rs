@@ -66,6 +66,14 @@ pub fn age(timestamp: &str, now: i64) -> String {
     )
 }
 
+/// Whether a time field of this name is a `MicroTime`.
+pub(crate) fn has_microseconds(field: &str) -> bool {
+    matches!(
+        field,
+        "renewTime" | "acquireTime" | "eventTime" | "lastObservedTime"
+    )
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

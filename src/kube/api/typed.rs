@@ -1,12 +1,9 @@
 //! JSON with fields in Go struct order instead of alphabetical order. Google's kubectl prints the
 //! objects that it generates this way.
-//!
-//! The order is taken from the protobuf field numbers, which match except for a few later
-//! additions.
 
-use crate::protobuf::place;
 use crate::resources;
 use crate::schema::{Struct, Type};
+use crate::tags::place;
 use serde_json::Value;
 use std::fmt::Write as _;
 use std::sync::Arc;
@@ -16,10 +13,22 @@ use std::sync::Arc;
 pub fn json_pretty(object: &Value) -> String {
     let of = |field: &str| crate::object::text(object, field);
     let shape = resources::Registry::builtin()
-        .by_kind(of("apiVersion"), of("kind"))
+        .by_kind(of("apiVersion"), of("kind").trim_end_matches("List"))
         .and_then(|resource| resource.shape());
     let mut out = String::new();
     match shape {
+        Some(shape) if of("kind").ends_with("List") => {
+            let items = Type::List(Type::Struct(shape).into());
+            let fields = ["kind", "apiVersion", "metadata", "items"]
+                .into_iter()
+                .filter_map(|key| object.as_object()?.get_key_value(key));
+            entries(
+                fields,
+                |key| (key == "items").then_some(&items),
+                0,
+                &mut out,
+            );
+        }
         Some(shape) => structure(object, &shape, 0, &mut out),
         None => return go::json::pretty(object),
     }

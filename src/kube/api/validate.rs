@@ -2,7 +2,7 @@
 //! `validation` and `pkg/apis/*/validation`, 1.37).
 //!
 //! Each kind is a function over a `field::Field`, with about one line per rule. The expected errors
-//! were recorded from a real API server and are in `cases/` and `kinds/cases.txt`.
+//! are recorded from kube-apiserver by the test `apiserver_conformance::validation`.
 
 use serde_json::Value;
 
@@ -10,6 +10,7 @@ use crate::names;
 use crate::quantity::Quantity;
 
 mod address;
+pub(crate) mod annotation;
 pub(crate) mod autoscaler;
 pub(crate) mod budget;
 pub(crate) mod claim;
@@ -26,14 +27,19 @@ mod format;
 pub(crate) mod ingress;
 mod internal;
 pub(crate) mod job;
+pub(crate) mod job_status;
 mod metadata;
 mod mount;
+pub(crate) mod namespace;
 pub(crate) mod network_policy;
 pub(crate) mod node;
+mod os;
 pub(crate) mod persistent_volume;
 pub(crate) mod pod;
-mod pod_update;
+pub(crate) mod pod_status;
+pub(crate) mod pod_update;
 mod probe;
+mod projection;
 pub(crate) mod quota;
 pub(crate) mod rbac;
 mod resources;
@@ -41,16 +47,21 @@ mod scheduling;
 mod security;
 pub(crate) mod service;
 pub(crate) mod signing;
+pub(crate) mod status;
 pub(crate) mod storage;
 mod unified;
 mod volume;
+mod volume_source;
+pub(crate) mod warnings;
 pub(crate) mod webhook;
 pub(crate) mod workload;
 
 pub(crate) use field::Rules;
-use field::check;
+pub(crate) use field::check;
+pub(crate) use metadata::metadata;
 pub(crate) use names::path_segment;
 pub use names::{dns_1035_label, dns_label, dns_subdomain, label_value, qualified_name};
+pub use security::allow_privileged;
 
 /// Lists what is wrong with a name; empty if it is valid.
 pub(crate) type NameFormat = fn(&str) -> Vec<String>;
@@ -135,43 +146,51 @@ fn shown(value: &Value) -> String {
     }
 }
 
-/// Checks a map of labels.
-fn labels(labels: &Value, path: &str, errors: &mut Vec<FieldError>) {
-    for (key, value) in labels.as_object().into_iter().flatten() {
-        for problem in qualified_name(key) {
-            errors.push(FieldError::invalid(
-                path,
-                &Value::from(key.as_str()),
-                &problem,
-            ));
-        }
-        for problem in label_value(value.as_str().unwrap_or("")) {
-            errors.push(FieldError::invalid(path, value, &problem));
-        }
-    }
+/// How the objects of a kind are checked.
+pub(crate) struct Validation {
+    pub(crate) name_format: NameFormat,
+    /// Whether finalizers may lack a domain.
+    pub(crate) any_finalizers: bool,
+    pub(crate) rules: Rules,
+    /// Rules that replace `rules` for updates through a subresource.
+    pub(crate) subresources: Vec<(&'static str, Rules)>,
+    pub(crate) warnings: Rules,
 }
 
-/// Checks an object that was decoded and defaulted. `old` is the stored object on
-/// update.
-pub(crate) fn object(
-    name_format: NameFormat,
-    rules: Rules,
-    object: &Value,
-    old: Option<&Value>,
-) -> Vec<FieldError> {
-    let mut errors = Vec::new();
-    check(object, old, &mut errors, |object| {
-        metadata::metadata(name_format, object);
-        rules(object);
-    });
-    errors
+impl Validation {
+    pub(crate) const DEFAULT: Validation = Validation {
+        name_format: dns_subdomain,
+        any_finalizers: false,
+        rules: |_| {},
+        subresources: Vec::new(),
+        warnings: |_| {},
+    };
+}
+
+/// Lists what is wrong with a Binding.
+pub fn binding(binding: &Value) -> Vec<FieldError> {
+    check(binding, None, &|binding| {
+        let (kind, name) = (binding.at("target.kind"), binding.at("target.name"));
+        if matches!(kind.text(), "" | "Node") {
+            name.required_as(dns_subdomain);
+        } else {
+            kind.unsupported(&["Node", "<empty>"]);
+            name.required("");
+        }
+    })
+}
+
+/// Lists what is wrong with a Service's cluster IPs and IP families, which has to be known before
+/// an address is allocated.
+pub fn cluster_ips(service: &Value) -> Vec<FieldError> {
+    check(service, None, &|service| {
+        service::cluster_ips(&service.at("spec"))
+    })
 }
 
 fn quantity(value: &Value) -> Option<Quantity> {
     Quantity::parse(value.as_str()?)
 }
 
-#[cfg(test)]
-mod kinds_tests;
 #[cfg(test)]
 mod tests;

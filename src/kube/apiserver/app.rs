@@ -1,6 +1,5 @@
 //! State shared by all requests: configuration, storage, caches, access control.
 
-use std::collections::HashMap;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -8,16 +7,18 @@ use std::time::Duration;
 
 use kube_api::resources::Resource;
 use net::tls::ClientConfig;
-use parking_lot::Mutex;
 use serde_json::Value;
 
+use crate::audit::Auditor;
 use crate::authn::Authenticator;
 use crate::authz::Authorizer;
 use crate::cache::Cache;
-use crate::etcd::{Etcd, EtcdError};
+use crate::caches::Caches;
+use crate::etcd::{Etcd, EtcdError, Written};
 use crate::fresh::Fresh;
 use crate::kinds::Kinds;
 use crate::status::Failure;
+use crate::webhook::Webhook;
 
 /// Settings that come from flags.
 #[derive(Debug, Clone)]
@@ -34,8 +35,6 @@ pub struct Settings {
     pub event_ttl: i64,
     /// `--kubelet-preferred-address-types`.
     pub address_types: Vec<String>,
-    /// The admission plugins that are disabled.
-    pub disabled_admission: Vec<String>,
     /// `--service-account-max-token-expiration` in seconds; 0 is no limit.
     pub max_token_seconds: i64,
 }
@@ -48,11 +47,14 @@ pub struct App {
     pub kinds: Kinds,
     /// Storage.
     pub etcd: Etcd,
-    caches: Arc<Caches>,
+    pub caches: Arc<Caches>,
     /// Authenticates requests.
     pub authenticator: Authenticator,
     /// Authorizes requests.
     pub authorizer: Authorizer,
+    pub admission: Admission,
+    /// `None` without an audit log.
+    pub auditor: Option<Arc<Auditor>>,
     /// The TLS configuration for connections to kubelets.
     pub kubelet_tls: Fresh<ClientConfig>,
     /// Whether the bootstrap objects are in place.
@@ -63,30 +65,18 @@ pub struct App {
     pub stopping: tokio::sync::watch::Sender<bool>,
 }
 
-/// The watch caches, created on first use.
-pub struct Caches {
-    etcd: Etcd,
-    by_prefix: Mutex<HashMap<String, Arc<Cache>>>,
-}
-
-impl Caches {
-    /// Creates an empty set of caches.
-    pub fn new(etcd: Etcd) -> Arc<Caches> {
-        Arc::new(Caches {
-            etcd,
-            by_prefix: Mutex::new(HashMap::new()),
-        })
-    }
-
-    /// The cache of a resource's prefix.
-    pub fn of(&self, resource: &Resource) -> Arc<Cache> {
-        let prefix = resource.key_prefix("");
-        let mut caches = self.by_prefix.lock();
-        let cache = caches
-            .entry(prefix.clone())
-            .or_insert_with(|| Cache::new(prefix, self.etcd.clone()));
-        Arc::clone(cache)
-    }
+/// The admission plugins' settings and state.
+pub struct Admission {
+    pub enabled: Vec<&'static str>,
+    /// The configurations from `--admission-control-config-file`, by plugin.
+    pub configs: Value,
+    pub image_policy: Option<Webhook>,
+    /// How long Pods tolerate a node that isn't ready, by default.
+    pub not_ready_seconds: i64,
+    /// How long Pods tolerate an unreachable node, by default.
+    pub unreachable_seconds: i64,
+    /// Held while quotas are charged.
+    pub charging: tokio::sync::Mutex<()>,
 }
 
 /// `count` random characters of the alphabet that generated names use.
@@ -103,39 +93,15 @@ pub fn suffix(count: usize) -> String {
 impl From<EtcdError> for Failure {
     fn from(error: EtcdError) -> Failure {
         match error {
-            EtcdError::Compacted => Failure::expired(
-                "The provided continue parameter is too old to display a consistent list result. You can start a new list without the continue parameter.",
-            ),
+            EtcdError::Compacted => {
+                Failure::expired("The resourceVersion for the provided list is too old.")
+            }
             other => Failure::storage(other.to_string()),
         }
     }
 }
 
 impl App {
-    /// Assembles the server's state.
-    pub fn new(
-        settings: Settings,
-        kinds: Kinds,
-        etcd: Etcd,
-        caches: Arc<Caches>,
-        authenticator: Authenticator,
-        authorizer: Authorizer,
-        kubelet_tls: Fresh<ClientConfig>,
-    ) -> App {
-        App {
-            settings,
-            kinds,
-            etcd,
-            caches,
-            authenticator,
-            authorizer,
-            kubelet_tls,
-            bootstrapped: AtomicBool::new(false),
-            allocation: tokio::sync::Mutex::new(()),
-            stopping: tokio::sync::watch::channel(false).0,
-        }
-    }
-
     /// The cache of a resource.
     pub fn cache(&self, resource: &Resource) -> Arc<Cache> {
         self.caches.of(resource)
@@ -145,39 +111,68 @@ impl App {
     pub async fn drop_unused_caches(self: Arc<Self>) {
         let mut changes = self.kinds.subscribe();
         while changes.changed().await.is_ok() {
-            self.caches.by_prefix.lock().retain(|prefix, cache| {
-                let used = self
-                    .kinds
-                    .current()
-                    .iter()
-                    .any(|kind| kind.key_prefix("") == *prefix);
-                if !used {
-                    cache.stop();
-                }
-                used
-            });
+            self.caches.retain(&self.kinds.current());
         }
     }
 
     /// A resource's cache, after briefly waiting for it to catch up with etcd.
     pub async fn fresh(&self, resource: &Resource) -> Result<Arc<Cache>, Failure> {
-        let cache = self.cache(resource);
-        cache.start();
+        self.cache(resource).start();
         let revision = self.etcd.revision(&resource.key_prefix("")).await?;
+        self.cache_at(resource, revision).await
+    }
+
+    /// A resource's cache, after briefly waiting for it to reach a revision.
+    pub async fn cache_at(
+        &self,
+        resource: &Resource,
+        revision: i64,
+    ) -> Result<Arc<Cache>, Failure> {
+        let cache = self.cache(resource);
         if cache.wait(revision, Duration::from_secs(3)).await {
             Ok(cache)
         } else {
-            Err(Failure {
-                details: serde_json::json!({"retryAfterSeconds": 1}),
-                ..Failure::new(
-                    504,
-                    "Timeout",
-                    format!(
-                        "Too large resource version: {revision}, current: {}",
-                        cache.revision()
-                    ),
-                )
-            })
+            Err(Failure::future_version(revision, cache.revision()))
+        }
+    }
+
+    /// Stores an object and updates its resource version. False if the stored one is no longer at
+    /// `revision` (0: absent).
+    pub async fn write(
+        &self,
+        resource: &Resource,
+        object: &mut Value,
+        revision: i64,
+    ) -> Result<bool, Failure> {
+        use kube_api::object::{name, namespace, remove, set};
+        // A client may watch from the version that it gets back, so the history must begin earlier.
+        let cache = self.cache(resource);
+        if !cache.is_started() {
+            cache.wait(0, Duration::from_secs(3)).await;
+        }
+        let key = resource.key(namespace(object), name(object));
+        let lease = if resource.expires {
+            self.etcd.lease(self.settings.event_ttl).await?
+        } else {
+            0
+        };
+        loop {
+            match self.etcd.put(&key, stored(object), revision, lease).await {
+                Ok(Written::Done(revision)) => {
+                    set(
+                        object,
+                        "metadata.resourceVersion",
+                        revision.to_string().into(),
+                    );
+                    return Ok(true);
+                }
+                Ok(Written::Lost) => return Ok(false),
+                // As in Kubernetes, the record of owners is given up to make the object fit.
+                Err(EtcdError::Other(why))
+                    if why.contains("large")
+                        && remove(object, "metadata.managedFields").is_some() => {}
+                Err(error) => return Err(error.into()),
+            }
         }
     }
 
@@ -208,8 +203,7 @@ impl App {
         namespace: &str,
         name: &str,
     ) -> Result<Option<Arc<Value>>, Failure> {
-        let cache = self.cache(resource);
-        cache.start();
+        let cache = self.caches.settled(resource).await;
         if let Some(found) = cache.get(&resource.key(namespace, name)) {
             return Ok(Some(found));
         }

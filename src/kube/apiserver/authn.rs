@@ -1,135 +1,298 @@
-//! Authentication: client certificates, service account tokens and anonymous requests.
+//! Authentication: front proxies, client certificates, bearer tokens and anonymous requests.
+//!
+//! Source: `pkg/kubeapiserver/authenticator` (1.37).
 
+use std::collections::{BTreeMap, HashMap};
+use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
+use component::token::Tokens;
 use http::HeaderMap;
-use net::tls::Roots;
-use rustls::pki_types::{CertificateDer, UnixTime};
+use kube_api::flags::Flags;
+use kube_api::object::{strings, text};
+use net::tls::{Certificate, Roots};
+use rustls::pki_types::UnixTime;
+use serde_json::json;
+use sha2::{Digest, Sha256};
 use x509_parser::prelude::{FromDer, X509Certificate};
 
+use crate::caches::Caches;
+use crate::config_file::{aggregate, read};
 use crate::fresh::Fresh;
-use crate::token::Tokens;
 use crate::user::User;
+use crate::webhook::Webhook;
+
+mod bootstrap_token;
+pub mod impersonation;
+mod service_account;
+mod token_file;
+
+const CREDENTIAL_ID: &str = "authentication.kubernetes.io/credential-id";
 
 /// The configured authentication methods.
 pub struct Authenticator {
     clients: Option<Fresh<Roots>>,
     front_proxy: Option<Fresh<Roots>>,
-    front_proxy_names: Vec<String>,
-    /// Service-account tokens.
+    /// For the `--requestheader-*` lists.
+    flags: Flags,
+    static_tokens: HashMap<String, User>,
+    /// Service account tokens.
     pub tokens: Tokens,
+    bootstrap_tokens: bool,
+    /// The webhook and its version of TokenReview.
+    webhook: Option<(Webhook, String)>,
     anonymous: bool,
+    pub last_modes: impersonation::LastModes,
+    caches: Arc<Caches>,
 }
 
 impl Authenticator {
-    /// Creates an authenticator. An empty `front_proxy_names` allows any name.
-    pub fn new(
-        clients: Option<Fresh<Roots>>,
-        front_proxy: Option<Fresh<Roots>>,
-        front_proxy_names: Vec<String>,
-        tokens: Tokens,
-        anonymous: bool,
-    ) -> Authenticator {
-        Authenticator {
-            clients,
-            front_proxy,
-            front_proxy_names,
+    /// Fails if a file that the flags name is missing or invalid.
+    pub fn new(flags: &Flags, tokens: Tokens, caches: Arc<Caches>) -> Result<Self, String> {
+        let roots = |name: &str| {
+            let path = flags.get(name).map(PathBuf::from);
+            path.map(|path| Fresh::new(vec![path.clone()], move || Roots::load(&path)))
+                .transpose()
+        };
+        let static_tokens = match flags.get("token-auth-file") {
+            Some(path) => token_file::parse(path, &read(path)?)?,
+            None => HashMap::new(),
+        };
+        let modes = flags.all("authorization-mode");
+        let open = flags.get("authorization-config").is_none()
+            && (modes.is_empty() || modes.iter().any(|mode| mode == "AlwaysAllow"));
+        let anonymous = flags.switch("anonymous-auth", true);
+        if open && anonymous {
+            go::klog::warning(
+                "AnonymousAuth is not allowed with the AlwaysAllow authorizer. Resetting AnonymousAuth to false. You should use a different authorizer",
+            );
+        }
+        Ok(Self {
+            clients: roots("client-ca-file")?,
+            front_proxy: roots("requestheader-client-ca-file")?,
+            flags: flags.clone(),
+            static_tokens,
             tokens,
-            anonymous,
-        }
+            bootstrap_tokens: flags.switch("enable-bootstrap-token-auth", false),
+            webhook: webhook(flags)?,
+            anonymous: anonymous && !open,
+            last_modes: Default::default(),
+            caches,
+        })
     }
 
-    /// The request's user; `None` if the credentials are invalid.
-    pub fn authenticate(
+    /// The request's user; `None` if the credentials are invalid, which is logged.
+    pub async fn authenticate(
         &self,
-        certificates: &[CertificateDer<'static>],
+        certificates: &[Certificate],
         headers: &HeaderMap,
-        now: i64,
     ) -> Option<User> {
-        let mut user = None;
-        let mut tried = false;
+        let mut errors = Vec::new();
         if let Some((leaf, chain)) = certificates.split_first() {
-            let now = UnixTime::since_unix_epoch(Duration::from_secs(now.max(0) as u64));
-            if let Some(proxied) = self.proxied(leaf, chain, headers, now) {
-                user = Some(proxied);
-            } else if let Some(clients) = &self.clients {
-                tried = true;
-                user = clients
-                    .current()
-                    .verify_client(leaf, chain, now)
-                    .ok()
-                    .and_then(|_| subject(leaf));
+            if let Some(user) = self.proxied(leaf, chain, headers) {
+                return Some(user.with_implied_group());
+            }
+            match self
+                .clients
+                .as_ref()
+                .map(|roots| verify(roots, leaf, chain))
+            {
+                Some(Ok(Some(user))) => return Some(user.with_implied_group()),
+                Some(Err(error)) => errors.push(error),
+                _ => {}
             }
         }
-        let bearer = headers
-            .get(http::header::AUTHORIZATION)
-            .and_then(|value| value.to_str().ok())
-            .and_then(|value| value.strip_prefix("Bearer "));
-        if let (None, Some(token)) = (&user, bearer) {
-            tried = true;
-            user = self.tokens.authenticate(token.trim(), now);
-        }
-        match user {
-            Some(mut user) => {
-                user.groups.push("system:authenticated".to_string());
-                Some(user)
+        if let Some(token) = bearer(headers) {
+            match self.token(token, &self.tokens.audiences).await {
+                Ok((user, _)) => return Some(user),
+                Err(error) => errors.push(error),
             }
-            None if !tried && self.anonymous => Some(User::anonymous()),
-            None => None,
         }
-    }
-
-    /// A user named by a front proxy whose certificate is known.
-    fn proxied(
-        &self,
-        leaf: &CertificateDer<'static>,
-        chain: &[CertificateDer<'static>],
-        headers: &HeaderMap,
-        now: UnixTime,
-    ) -> Option<User> {
-        let text = |name: &str| headers.get(name).and_then(|v| v.to_str().ok());
-        let name = text("x-remote-user")?;
-        self.front_proxy
-            .as_ref()?
-            .current()
-            .verify_client(leaf, chain, now)
-            .ok()?;
-        let proxy = subject(leaf)?;
-        if !self.front_proxy_names.is_empty() && !self.front_proxy_names.contains(&proxy.name) {
+        if let Err(error) = aggregate(&errors) {
+            go::klog::error_s("Unable to authenticate the request", &[("err", &error)]);
             return None;
         }
-        Some(User {
-            name: name.to_string(),
-            groups: headers
-                .get_all("x-remote-group")
+        self.anonymous.then(User::anonymous)
+    }
+
+    /// A bearer token's user, and those of the `wanted` audiences that the token is valid for.
+    pub async fn token(
+        &self,
+        token: &str,
+        wanted: &[String],
+    ) -> Result<(User, Vec<String>), String> {
+        // Tokens without audiences are for the API server.
+        let mut own = self.tokens.audiences.clone();
+        own.retain(|audience| wanted.contains(audience));
+        let for_us = wanted.is_empty() || !own.is_empty();
+        if for_us && let Some(user) = self.static_tokens.get(token) {
+            return Ok((user.clone().with_implied_group(), own));
+        }
+        let mut errors = vec!["invalid bearer token".to_owned()];
+        match service_account::authenticate(&self.tokens, &self.caches, token, wanted).await {
+            Ok(Some((user, audiences))) => return Ok((user.with_implied_group(), audiences)),
+            Ok(None) => {}
+            Err(error) => errors.push(error),
+        }
+        if for_us
+            && self.bootstrap_tokens
+            && let Some(user) = bootstrap_token::authenticate(&self.caches, token).await
+        {
+            return Ok((user.with_implied_group(), own));
+        }
+        if let Some((webhook, version)) = &self.webhook {
+            let review = json!({"apiVersion": format!("authentication.k8s.io/{version}"), "kind": "TokenReview",
+                "metadata": {}, "spec": {"token": token, "audiences": wanted}, "status": {"user": {}}});
+            let status = webhook
+                .review(&review, "authenticated")
+                .await
+                .unwrap_or_else(|error| json!({"error": error}));
+            if strings(&status, "audiences").next().is_some() {
+                own = strings(&status, "audiences")
+                    .map(str::to_owned)
+                    .filter(|a| wanted.contains(a))
+                    .collect();
+            }
+            if status["authenticated"] == true && (wanted.is_empty() || !own.is_empty()) {
+                return Ok((
+                    User::from_value(&status["user"], "username").with_implied_group(),
+                    own,
+                ));
+            }
+            errors
+                .extend(Some(text(&status, "error").to_owned()).filter(|error| !error.is_empty()));
+        }
+        Err(aggregate(&errors).err().unwrap_or_default())
+    }
+
+    /// The user that a trusted front proxy names in its headers.
+    fn proxied(
+        &self,
+        leaf: &Certificate,
+        chain: &[Certificate],
+        headers: &HeaderMap,
+    ) -> Option<User> {
+        let roots = self.front_proxy.as_ref()?;
+        let named = |flag: &str| {
+            self.flags
+                .all(flag)
+                .into_iter()
+                .flat_map(|name| values(headers, &name))
+        };
+        let name = named("requestheader-username-headers").find(|name| !name.is_empty())?;
+        let proxy = verify(roots, leaf, chain).ok()??;
+        let allowed = self.flags.all("requestheader-allowed-names");
+        let prefixes = self.flags.all("requestheader-extra-headers-prefix");
+        (allowed.is_empty() || allowed.contains(&proxy.name)).then(|| User {
+            name,
+            uid: named("requestheader-uid-headers")
+                .next()
+                .unwrap_or_default(),
+            groups: named("requestheader-group-headers").collect(),
+            extra: prefixes
                 .iter()
-                .filter_map(|v| v.to_str().ok())
-                .map(str::to_string)
+                .flat_map(|prefix| extra(headers, prefix))
                 .collect(),
-            ..User::default()
         })
     }
 }
 
-/// The user that a certificate's subject names: common name and organizations.
-pub fn subject(certificate: &CertificateDer<'_>) -> Option<User> {
-    let (_, parsed) = X509Certificate::from_der(certificate).ok()?;
-    let name = parsed
-        .subject()
-        .iter_common_name()
-        .next()?
-        .as_str()
+fn webhook(flags: &Flags) -> Result<Option<(Webhook, String)>, String> {
+    let Some(path) = flags.get("authentication-token-webhook-config-file") else {
+        return Ok(None);
+    };
+    let ttl =
+        Duration::from_millis(flags.duration_ms("authentication-token-webhook-cache-ttl", 120_000));
+    let webhook = Webhook::from_kubeconfig(path, Duration::from_secs(30), [ttl; 2])?;
+    match flags
+        .get("authentication-token-webhook-version")
+        .unwrap_or("v1beta1")
+    {
+        version @ ("v1" | "v1beta1") => Ok(Some((webhook, version.to_owned()))),
+        other => Err(format!(
+            "unsupported authentication webhook version {other:?}, supported versions are \"v1\", \"v1beta1\""
+        )),
+    }
+}
+
+fn bearer(headers: &HeaderMap) -> Option<&str> {
+    let mut words = headers
+        .get("authorization")?
+        .to_str()
         .ok()?
-        .to_string();
-    let groups = parsed
-        .subject()
+        .trim()
+        .split(' ');
+    let (scheme, token) = (words.next()?, words.next()?);
+    (scheme.eq_ignore_ascii_case("bearer") && !token.is_empty()).then_some(token)
+}
+
+fn values(headers: &HeaderMap, name: &str) -> Vec<String> {
+    let all = headers.get_all(name).iter();
+    all.map(|value| String::from_utf8_lossy(value.as_bytes()).into_owned())
+        .collect()
+}
+
+/// The headers that start with `prefix`, by the rest of their names.
+fn extra(headers: &HeaderMap, prefix: &str) -> BTreeMap<String, Vec<String>> {
+    let prefix = prefix.to_ascii_lowercase();
+    let entry = |name: &str| {
+        Some((
+            crate::request::decode(name.strip_prefix(&prefix)?),
+            values(headers, name),
+        ))
+    };
+    headers
+        .keys()
+        .filter_map(|name| entry(name.as_str()))
+        .collect()
+}
+
+/// The user of a client certificate; `None` if it is valid but has no common name.
+fn verify(
+    roots: &Fresh<Roots>,
+    leaf: &Certificate,
+    chain: &[Certificate],
+) -> Result<Option<User>, String> {
+    roots
+        .current()
+        .verify_client(leaf, chain, UnixTime::now())
+        .map_err(|error| {
+            use rustls::CertificateError::{
+                BadSignature, ExpiredContext, NotValidYetContext, UnknownIssuer,
+            };
+            use rustls::Error::InvalidCertificate;
+            match error {
+                InvalidCertificate(ExpiredContext { .. } | NotValidYetContext { .. }) => {
+                    "x509: certificate has expired or is not yet valid".to_owned()
+                }
+                InvalidCertificate(BadSignature | UnknownIssuer) => {
+                    "x509: certificate signed by unknown authority".to_owned()
+                }
+                other => other.to_string(),
+            }
+        })?;
+    Ok(subject(leaf))
+}
+
+fn subject(certificate: &Certificate) -> Option<User> {
+    let (_, parsed) = X509Certificate::from_der(certificate).ok()?;
+    let subject = parsed.subject();
+    let groups = subject
         .iter_organization()
-        .filter_map(|o| o.as_str().ok())
-        .map(str::to_string)
+        .filter_map(|group| group.as_str().ok());
+    let digest: String = Sha256::digest(certificate)
+        .iter()
+        .map(|byte| format!("{byte:02x}"))
         .collect();
     Some(User {
-        name,
-        groups,
-        ..User::default()
+        name: subject.iter_common_name().last()?.as_str().ok()?.to_owned(),
+        uid: String::new(),
+        groups: groups.map(str::to_owned).collect(),
+        extra: [(
+            CREDENTIAL_ID.to_owned(),
+            vec![format!("X509SHA256={digest}")],
+        )]
+        .into(),
     })
 }

@@ -2,23 +2,25 @@
 //! roles, the system priority classes.
 //!
 //! Source: `plugin/pkg/auth/authorizer/rbac/bootstrappolicy/policy.go` and the post-start hooks of
-//! 1.32. Existing objects are left as they are, except RBAC's.
+//! 1.37. Existing objects are left as they are, except RBAC's.
 
+use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use component::{now, uuid};
 use futures_util::future::join_all;
 use kube_api::object::{self, set};
+use kube_api::rbac::reconcile;
 use kube_api::resources::{self, Resource};
 use serde_json::{Value, json};
 
 use crate::app::{App, stored};
 use crate::etcd::{EtcdError, Written};
 
-mod reconcile;
-mod roles;
+pub mod identity;
 
-fn complete(resource: &Resource, mut object: Value) -> Value {
+/// Adds what the server assigns to a new object.
+pub fn complete(resource: &Resource, mut object: Value) -> Value {
     set(&mut object, "apiVersion", json!(resource.api_version()));
     set(&mut object, "kind", json!(resource.kind));
     set(&mut object, "metadata.uid", json!(uuid()));
@@ -27,7 +29,7 @@ fn complete(resource: &Resource, mut object: Value) -> Value {
         "metadata.creationTimestamp",
         json!(kube_api::time::rfc3339(now())),
     );
-    resource.apply_defaults(&mut object);
+    resource.prepare(&mut object, None, "", &kube_api::time::rfc3339(now()));
     object
 }
 
@@ -57,7 +59,7 @@ fn all(app: &App) -> Vec<(Arc<Resource>, Value)> {
             "value": value, "description": description}),
         );
     }
-    let address = crate::rest::services::first_address(app.settings.service_network).to_string();
+    let address = Ipv4Addr::from(u32::from(app.settings.service_network.0) + 1).to_string();
     add(
         &resources::SERVICES,
         json!({"metadata": {"name": "kubernetes", "namespace": "default",
@@ -66,8 +68,13 @@ fn all(app: &App) -> Vec<(Arc<Resource>, Value)> {
             "ipFamilies": ["IPv4"], "ipFamilyPolicy": "SingleStack",
             "ports": [{"name": "https", "protocol": "TCP", "port": 443, "targetPort": app.settings.port}]}}),
     );
-    for (resource, object) in roles::all() {
-        add(&resource, object);
+    for object in crate::authz::policy::all() {
+        if let Some(kind) = resources::Registry::builtin().by_kind(
+            "rbac.authorization.k8s.io/v1",
+            object::text(&object, "kind"),
+        ) {
+            add(kind, object);
+        }
     }
     objects
 }
@@ -75,25 +82,46 @@ fn all(app: &App) -> Vec<(Arc<Resource>, Value)> {
 /// Creates what is missing, and repairs default roles and bindings.
 pub async fn bootstrap(app: &App) -> Result<(), EtcdError> {
     let objects = all(app);
-    let writes = objects
-        .iter()
-        .map(|(resource, object)| create(app, resource, object));
+    let mut writes = Vec::new();
+    for (resource, object) in &objects {
+        let repair: Repair = if resource.group == "rbac.authorization.k8s.io" {
+            reconcile::repaired
+        } else {
+            |_, _| None
+        };
+        // After a restart, nearly everything is in place.
+        let cached = app
+            .cache(resource)
+            .get(&resource.key(object::namespace(object), object::name(object)));
+        if cached.is_none_or(|current| repair(&current, object).is_some()) {
+            writes.push(ensure(app, resource, object, repair));
+        }
+    }
     for result in join_all(writes).await {
         result?;
     }
     endpoints(app).await
 }
 
-async fn create(app: &App, resource: &Resource, object: &Value) -> Result<(), EtcdError> {
+/// Given the stored object and the expected one, returns what to write, if anything.
+type Repair = fn(&Value, &Value) -> Option<Value>;
+
+/// Creates an object, or repairs the existing one.
+pub async fn ensure(
+    app: &App,
+    resource: &Resource,
+    object: &Value,
+    repair: Repair,
+) -> Result<(), EtcdError> {
     let key = resource.key(object::namespace(object), object::name(object));
     let mut written = app.etcd.put(&key, stored(object), 0, 0).await?;
-    while matches!(written, Written::Lost) && resource.group == "rbac.authorization.k8s.io" {
+    while matches!(written, Written::Lost) {
         let (found, _) = app.etcd.get(&key).await?;
         let (new, revision) = match &found {
             None => (Some(object.clone()), 0),
             Some(kv) => {
                 let current = crate::cache::decode(kv);
-                let new = current.and_then(|current| reconcile::repaired(&current, object));
+                let new = current.and_then(|current| repair(&current, object));
                 (new, kv.mod_revision)
             }
         };

@@ -3,7 +3,7 @@
 //!
 //! A cache only moves forward. If etcd is restored to an older revision, the watch waits for a
 //! future revision and the cache serves stale data until the process restarts. Kubernetes does the
-//! same (etcd client watches resume by revision; `storage/cacher`, 1.32).
+//! same (etcd client watches resume by revision; `storage/cacher`, 1.37).
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, OnceLock};
@@ -12,45 +12,34 @@ use std::time::{Duration, Instant};
 use kube_api::object;
 use parking_lot::Mutex;
 use serde_json::Value;
-use tokio::sync::{broadcast, mpsc, watch};
+use tokio::sync::{mpsc, watch};
 use wire::etcdserverpb as pb;
 use wire::mvccpb::KeyValue;
 
 use crate::etcd::{Etcd, EtcdError, progress_request};
 
-/// What happened to an object.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Change {
-    /// It is new.
-    Added,
-    /// It changed.
-    Modified,
-    /// It is gone; the event carries its last state.
-    Deleted,
-}
-
-/// One event of a cache.
-#[derive(Debug)]
+/// A change to one object.
+#[derive(Clone)]
 pub struct Event {
-    /// What happened.
-    pub change: Change,
-    /// The object after the change, or before it if it is gone.
-    pub object: Arc<Value>,
-    /// The object before the change.
-    pub previous: Option<Arc<Value>>,
-    /// The revision of the change.
+    /// `None` if the object is new.
+    pub before: Option<Arc<Value>>,
+    /// `None` if it was deleted.
+    pub after: Option<Arc<Value>>,
     pub revision: i64,
+    size_bytes: usize,
 }
 
-/// Number of recent events kept for resuming watches.
-const HISTORY: usize = 1024;
+/// Limits on the recent events that are kept for watches.
+const HISTORY_EVENTS: usize = 1024;
+const HISTORY_BYTES: usize = 16 << 20;
 
 struct State {
     objects: BTreeMap<String, Arc<Value>>,
     revision: i64,
     /// Events after this revision are all in `history`.
     oldest: i64,
-    history: VecDeque<Arc<Event>>,
+    history: VecDeque<Event>,
+    history_bytes: usize,
     ready: bool,
     progress: Option<mpsc::Sender<pb::WatchRequest>>,
 }
@@ -62,7 +51,6 @@ pub struct Cache {
     /// The task that feeds it; `None` if it was stopped before it started.
     feeder: OnceLock<Option<tokio::task::AbortHandle>>,
     state: Mutex<State>,
-    live: broadcast::Sender<Arc<Event>>,
     reached: watch::Sender<i64>,
 }
 
@@ -71,16 +59,6 @@ pub struct Listed {
     /// Keys and objects in key order.
     pub items: Vec<Arc<Value>>,
     /// The list's revision.
-    pub revision: i64,
-}
-
-/// A watch's past and future events.
-pub struct Subscription {
-    /// Events after the wanted revision, up to now.
-    pub backlog: Vec<Arc<Event>>,
-    /// Events from now on.
-    pub live: broadcast::Receiver<Arc<Event>>,
-    /// The revision the backlog ends at.
     pub revision: i64,
 }
 
@@ -111,10 +89,10 @@ impl Cache {
                 revision: 0,
                 oldest: 0,
                 history: VecDeque::new(),
+                history_bytes: 0,
                 ready: false,
                 progress: None,
             }),
-            live: broadcast::channel(HISTORY).0,
             reached: watch::channel(0).0,
         })
     }
@@ -123,6 +101,10 @@ impl Cache {
     pub fn start(self: &Arc<Self>) {
         self.feeder
             .get_or_init(|| Some(tokio::spawn(Arc::clone(self).feed()).abort_handle()));
+    }
+
+    pub fn is_started(&self) -> bool {
+        self.feeder.get().is_some()
     }
 
     /// Ends the feeding task and its etcd watch for good.
@@ -167,7 +149,7 @@ impl Cache {
         }
     }
 
-    /// Relists all objects. Objects that vanished meanwhile are reported as deleted.
+    /// Relists all objects. Open watches expire, because the events in between are unknown.
     async fn fill(&self) -> Result<(), EtcdError> {
         let mut objects = BTreeMap::new();
         let mut start = String::new();
@@ -193,6 +175,7 @@ impl Cache {
         state.revision = revision;
         state.oldest = revision;
         state.history.clear();
+        state.history_bytes = 0;
         state.ready = true;
         self.reached.send_replace(revision);
         Ok(())
@@ -226,50 +209,29 @@ impl Cache {
             reached = reached.max(kv.mod_revision);
             let key = String::from_utf8_lossy(&kv.key).into_owned();
             let deleted = event.r#type == wire::mvccpb::event::EventType::Delete as i32;
-            let change = if deleted {
-                let Some(previous) = state.objects.remove(&key) else {
-                    continue;
-                };
-                // The last state is reported at the revision of the deletion.
-                let mut last = (*previous).clone();
-                let text = Value::from(kv.mod_revision.to_string());
-                object::set(&mut last, "metadata.resourceVersion", text);
-                Event {
-                    change: Change::Deleted,
-                    object: Arc::new(last),
-                    previous: Some(previous),
-                    revision: kv.mod_revision,
-                }
+            let (before, after) = if deleted {
+                (state.objects.remove(&key), None)
             } else {
-                // Skip values that can't be decrypted, like any other undecodable value.
-                let Ok(opened) = self.etcd.open(kv.clone()) else {
+                // Values that can't be decrypted or decoded are skipped.
+                let opened = self.etcd.open(kv.clone()).ok();
+                let Some(value) = opened.as_ref().and_then(decode).map(Arc::new) else {
                     continue;
                 };
-                let Some(value) = decode(&opened) else {
-                    continue;
-                };
-                let value = Arc::new(value);
-                let previous = state.objects.insert(key, Arc::clone(&value));
-                Event {
-                    change: if previous.is_some() {
-                        Change::Modified
-                    } else {
-                        Change::Added
-                    },
-                    object: value,
-                    previous,
-                    revision: kv.mod_revision,
-                }
+                (state.objects.insert(key, Arc::clone(&value)), Some(value))
             };
-            let change = Arc::new(change);
-            if state.history.len() == HISTORY
+            state.history_bytes += kv.value.len();
+            state.history.push_back(Event {
+                before,
+                after,
+                revision: kv.mod_revision,
+                size_bytes: kv.value.len(),
+            });
+            while (state.history.len() > HISTORY_EVENTS || state.history_bytes > HISTORY_BYTES)
                 && let Some(gone) = state.history.pop_front()
             {
                 state.oldest = gone.revision;
+                state.history_bytes -= gone.size_bytes;
             }
-            state.history.push_back(Arc::clone(&change));
-            // It's fine if nobody is watching.
-            let _ = self.live.send(change);
         }
         if events.is_empty() {
             reached = reached.max(revision);
@@ -329,42 +291,24 @@ impl Cache {
         self.state.lock().objects.get(key).cloned()
     }
 
-    /// Subscribes to events after `since`. An error carries the oldest revision still available.
-    pub fn subscribe(&self, since: i64) -> Result<Subscription, i64> {
+    /// Signals each time the cache makes progress.
+    pub fn subscribe(&self) -> watch::Receiver<i64> {
+        self.reached.subscribe()
+    }
+
+    /// The events after `since`, and the revision up to which they are complete. An error carries
+    /// the oldest revision that can still be asked for.
+    pub fn events_after(&self, since: i64) -> Result<(Vec<Event>, i64), i64> {
         let state = self.state.lock();
         if since < state.oldest {
             return Err(state.oldest);
         }
-        Ok(Subscription {
-            backlog: state
-                .history
-                .iter()
-                .filter(|event| event.revision > since)
-                .cloned()
-                .collect(),
-            live: self.live.subscribe(),
-            revision: state.revision,
-        })
-    }
-
-    /// The current objects under `prefix` and the events that follow, without a gap.
-    pub fn snapshot(&self, prefix: &str) -> (Listed, Subscription) {
-        let state = self.state.lock();
-        let items = state
-            .objects
-            .range(prefix.to_string()..)
-            .take_while(|(key, _)| key.starts_with(prefix))
-            .map(|(_, value)| Arc::clone(value))
-            .collect();
-        let listed = Listed {
-            items,
-            revision: state.revision,
-        };
-        let subscription = Subscription {
-            backlog: Vec::new(),
-            live: self.live.subscribe(),
-            revision: state.revision,
-        };
-        (listed, subscription)
+        let first = state
+            .history
+            .partition_point(|event| event.revision <= since);
+        Ok((
+            state.history.range(first..).cloned().collect(),
+            state.revision,
+        ))
     }
 }

@@ -1,6 +1,7 @@
 //! The etcd client: ranges, transactions, leases and watches over gRPC, with fail-over between the
 //! endpoints of `--etcd-servers`.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
@@ -18,6 +19,8 @@ use wire::mvccpb::KeyValue;
 
 use crate::encryption::Encryption;
 use crate::fresh::Fresh;
+
+mod compact;
 
 /// Why an etcd request failed.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -61,6 +64,11 @@ struct Target {
     channel: Channel,
 }
 
+/// The `pods` of `/registry/pods/…`.
+fn directory(key: &str) -> &str {
+    key.split('/').nth(2).unwrap_or("")
+}
+
 /// A handle on the cluster; clones share connections.
 #[derive(Clone)]
 pub struct Etcd {
@@ -70,6 +78,8 @@ pub struct Etcd {
     timeout: Duration,
     /// Encryption at rest.
     encryption: Arc<Encryption>,
+    /// The revision and time of the last write, by [`directory`].
+    written: Arc<parking_lot::Mutex<HashMap<String, (i64, Instant)>>>,
 }
 
 /// The end of the range of keys that begin with `prefix`.
@@ -112,8 +122,8 @@ fn from_status(status: &tonic::Status, channel: &Channel) -> EtcdError {
 impl Etcd {
     /// Prepares connections to `servers` (URLs); nothing is sent yet. `https` endpoints use the TLS
     /// configuration that is current when they connect.
-    pub fn new(servers: &[String], tls: Option<Fresh<ClientConfig>>) -> Result<Etcd, String> {
-        let tls = tls.map(Arc::new);
+    pub fn new(servers: &[String], tls: Fresh<ClientConfig>) -> Result<Etcd, String> {
+        let tls = Arc::new(tls);
         let mut targets = Vec::new();
         for server in servers {
             let uri: Uri = server
@@ -124,12 +134,7 @@ impl Etcd {
                 .ok_or_else(|| format!("--etcd-servers: {server}: missing host"))?
                 .to_string();
             let port = uri.port_u16().unwrap_or(2379);
-            let config = (uri.scheme_str() == Some("https"))
-                .then(|| tls.clone())
-                .flatten();
-            if uri.scheme_str() == Some("https") && config.is_none() {
-                return Err(format!("--etcd-servers: {server} needs --etcd-cafile"));
-            }
+            let config = (uri.scheme_str() == Some("https")).then(|| Arc::clone(&tls));
             let address = format!("{host}:{port}");
             let mut dialer = Dialer::tcp(&address, None);
             dialer.timeout = Duration::from_secs(2);
@@ -149,6 +154,7 @@ impl Etcd {
             lease: Arc::new(Mutex::new(None)),
             timeout: Duration::from_secs(5),
             encryption: Arc::default(),
+            written: Arc::default(),
         })
     }
 
@@ -354,9 +360,21 @@ impl Etcd {
             })
             .await?;
         if response.succeeded {
-            return Ok(Written::Done(response.header.map_or(0, |h| h.revision)));
+            let revision = response.header.map_or(0, |h| h.revision);
+            let newest = (revision.max(self.last_write(key)), Instant::now());
+            self.written
+                .lock()
+                .insert(directory(key).to_owned(), newest);
+            return Ok(Written::Done(revision));
         }
         Ok(Written::Lost)
+    }
+
+    /// The revision of our last write to this key's resource; 0 unless it was in the last second.
+    pub fn last_write(&self, key: &str) -> i64 {
+        let last = self.written.lock().get(directory(key)).copied();
+        last.filter(|(_, time)| time.elapsed().as_secs() == 0)
+            .map_or(0, |(revision, _)| revision)
     }
 
     /// Writes `value` if the key's modification revision is `expected` (0: absent).

@@ -1,4 +1,4 @@
-//! Values derived from certificate files, reloaded when a file changes, so that renewed
+//! Values derived from files, reloaded when a file changes, so that renewed
 //! certificates take effect without a restart.
 //!
 //! The reference watches the files (`apiserver/pkg/server/dynamiccertificates`, 0.37); we check
@@ -54,11 +54,11 @@ impl<T: Clone> Fresh<T> {
             match (self.make)() {
                 Ok(new) => {
                     made.1 = new;
-                    let text = "Loaded new certificates";
+                    let text = "Reloaded changed files";
                     go::klog::info(&klog::structured(text, &[("name", &name)]));
                 }
                 Err(error) => {
-                    let text = "Failed to load new certificates, keeping the old ones";
+                    let text = "Failed to reload changed files, keeping their old contents";
                     let fields = [("err", error.to_string()), ("name", name)];
                     let fields = fields.each_ref().map(|(key, value)| (*key, value.as_str()));
                     go::klog::error(&klog::structured(text, &fields));

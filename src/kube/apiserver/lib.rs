@@ -2,23 +2,30 @@
 
 #![forbid(unsafe_code)]
 
+mod admission;
 mod app;
+mod audit;
 mod authn;
 mod authz;
 mod bootstrap;
 mod cache;
+mod caches;
+mod config_file;
 mod encryption;
 mod etcd;
+mod filters;
 mod fresh;
 mod kinds;
+mod notes;
 mod protobuf;
+mod references;
 mod request;
 mod rest;
 mod run;
 mod server;
 mod status;
-mod token;
 mod user;
+mod webhook;
 
 pub use kinds::Kinds;
 pub use run::{embedded, run_apiserver};

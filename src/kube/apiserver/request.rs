@@ -3,7 +3,7 @@
 use http::{HeaderMap, Method};
 
 /// A request's path and verb, parsed as in Kubernetes
-/// (`apiserver/pkg/endpoints/request/requestinfo.go`, v0.32).
+/// (`apiserver/pkg/endpoints/request/requestinfo.go`, 0.37).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RequestInfo {
     /// Whether the path names a resource.
@@ -37,6 +37,7 @@ impl RequestInfo {
             verb: method.as_str().to_ascii_lowercase(),
             ..RequestInfo::default()
         };
+        let path = decode(path);
         let parts: Vec<&str> = path.trim_matches('/').split('/').collect();
         let mut rest = match parts.as_slice() {
             ["api", version, rest @ ..] if !rest.is_empty() => {
@@ -60,13 +61,20 @@ impl RequestInfo {
             _ => "",
         }
         .to_string();
+        if let ["watch", after @ ..] = rest
+            && !after.is_empty()
+            && info.verb == "get"
+        {
+            info.verb = "watch".to_string();
+            rest = after;
+        }
         if let ["namespaces", namespace, after @ ..] = rest {
             info.namespace = (*namespace).to_string();
             if !after.is_empty() && !matches!(after, ["status" | "finalize"]) {
                 rest = after;
             }
         }
-        let get = |index: usize| rest.get(index).map_or(String::new(), |s| decode(s));
+        let get = |index: usize| rest.get(index).map_or(String::new(), |s| (*s).to_string());
         info.resource = get(0);
         info.name = get(1);
         info.subresource = get(2);
@@ -175,6 +183,8 @@ pub enum Shape {
     Table(String),
     /// Only metadata, of that `meta.k8s.io` version.
     Metadata(String),
+    /// The same for a list.
+    MetadataList(String),
 }
 
 /// The negotiated response format.
@@ -191,7 +201,7 @@ pub const MEDIA_TYPES: &str =
     "application/json, application/yaml, application/vnd.kubernetes.protobuf";
 
 impl Accept {
-    /// Picks the first supported media type; `None` if there is none.
+    /// Picks the preferred supported media type; `None` if there is none.
     pub fn parse(headers: &HeaderMap) -> Option<Accept> {
         let plain = Accept {
             shape: Shape::Plain,
@@ -204,7 +214,15 @@ impl Accept {
         if header.trim().is_empty() {
             return Some(plain);
         }
-        header.split(',').find_map(|range| {
+        let mut ranges: Vec<&str> = header.split(',').collect();
+        ranges.sort_by_cached_key(|range| {
+            let quality = range
+                .split(';')
+                .find_map(|part| part.trim().strip_prefix("q="));
+            let quality: f32 = quality.map_or(1.0, |text| text.parse().unwrap_or(0.0));
+            ((quality * -1000.0) as i32, range.matches('*').count())
+        });
+        ranges.into_iter().find_map(|range| {
             let mut parts = range.split(';').map(str::trim);
             let media = parts.next().unwrap_or("");
             let parameters: Vec<(&str, &str)> =
@@ -220,13 +238,13 @@ impl Accept {
                 "application/yaml" => true,
                 _ => return None,
             };
-            let version = match parameter("v") {
-                "" => "v1".to_string(),
-                version => version.to_string(),
-            };
+            let version = parameter("v").to_string();
+            let known =
+                parameter("g") == "meta.k8s.io" && matches!(version.as_str(), "v1" | "v1beta1");
             let shape = match parameter("as") {
-                "Table" if matches!(version.as_str(), "v1" | "v1beta1") => Shape::Table(version),
-                "PartialObjectMetadata" | "PartialObjectMetadataList" => Shape::Metadata(version),
+                "Table" if known => Shape::Table(version),
+                "PartialObjectMetadata" if known => Shape::Metadata(version),
+                "PartialObjectMetadataList" if known => Shape::MetadataList(version),
                 "" => Shape::Plain,
                 _ => return None,
             };

@@ -3,37 +3,39 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use component::now;
 use http::{Response, StatusCode};
-use kube_api::resources::Resource;
-use kube_api::selector::{FieldSelector, LabelSelector};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::app::App;
-use crate::authz::Attributes;
-use crate::request::{Accept, Query, RequestInfo, Shape};
+use crate::notes::Notes;
+use crate::request::{Accept, Query, RequestInfo};
 use crate::status::Failure;
 use crate::user::User;
 
 pub mod admission;
+pub mod codec;
+pub mod components;
 pub mod create;
 pub mod delete;
 pub mod discovery;
 pub mod escalation;
 pub mod eviction;
 pub mod health;
-pub mod limits;
 pub mod list;
+pub mod list_options;
 pub mod metrics;
 pub mod openapi;
 pub mod options;
 pub mod patch;
+mod present;
 pub mod proxy;
-pub mod resize;
 pub mod reviews;
+pub mod route;
 pub mod services;
 pub mod subresources;
+pub mod tokens;
 pub mod update;
+pub mod view;
 pub mod watch;
 
 /// A response's body.
@@ -42,11 +44,14 @@ pub type Body = net::http::Body;
 pub type Answer = Result<Response<Body>, Failure>;
 
 /// The context of one request.
+#[derive(Clone)]
 pub struct Context {
     /// The server.
     pub app: Arc<App>,
     /// The user, after impersonation.
     pub user: User,
+    /// Warnings, and details for the audit log.
+    pub notes: Arc<Notes>,
     /// The parsed request.
     pub info: RequestInfo,
     /// Query parameters.
@@ -78,6 +83,11 @@ pub fn text(code: u16, content: impl Into<String>) -> Response<Body> {
         http::HeaderValue::from_static("nosniff"),
     );
     response
+}
+
+/// The response for a path outside all served APIs.
+pub fn page_not_found() -> Answer {
+    Ok(text(404, "404 page not found\n"))
 }
 
 /// A response of JSON.
@@ -124,9 +134,19 @@ pub fn formatted(code: u16, value: &Value, yaml: bool) -> Response<Body> {
     response
 }
 
-/// Adds `Warning` headers.
+/// Adds `Warning` headers. If they exceed 4 KiB, they are shortened, as in Kubernetes.
 pub fn warn(response: &mut Response<Body>, warnings: &[String]) {
+    let mut room: usize = 4096;
+    let fits = warnings.iter().map(String::len).sum::<usize>() <= room;
     for warning in warnings {
+        if room == 0 {
+            break;
+        }
+        let warning: String = warning
+            .chars()
+            .take(if fits { room } else { 256 })
+            .collect();
+        room = room.saturating_sub(warning.len());
         let quoted = warning.replace('\\', "\\\\").replace('"', "\\\"");
         if let Ok(value) = format!("299 - \"{quoted}\"").parse() {
             response.headers_mut().append("warning", value);
@@ -135,114 +155,10 @@ pub fn warn(response: &mut Response<Body>, warnings: &[String]) {
 }
 
 impl Context {
-    /// Responds with one object in the negotiated format.
-    pub fn object(&self, resource: &Resource, code: u16, object: &Value) -> Answer {
-        let shown = match &self.accept.shape {
-            Shape::Plain => {
-                return Ok(formatted(
-                    code,
-                    &resource.to_served(object),
-                    self.accept.yaml,
-                ));
-            }
-            Shape::Metadata(version) => json!({"kind": "PartialObjectMetadata",
-                "apiVersion": format!("meta.k8s.io/{version}"), "metadata": object["metadata"]}),
-            Shape::Table(version) => {
-                let meta = json!({"resourceVersion": kube_api::object::resource_version(object)});
-                let include = self.query.get("includeObject").unwrap_or("Metadata");
-                let objects = [resource.to_served(object)];
-                kube_api::table::table(&resource.printer, &objects, meta, include, version, now())
-            }
-        };
-        Ok(formatted(code, &shown, self.accept.yaml))
-    }
-
     /// The field manager of a write: the parameter, or the client's name.
     pub fn manager(&self) -> String {
         self.query
             .get("fieldManager")
-            .map_or_else(|| self.agent.clone(), str::to_string)
+            .map_or_else(|| self.agent.chars().take(128).collect(), str::to_string)
     }
-}
-
-/// The selectors of a request.
-pub struct Selection {
-    /// On labels.
-    pub labels: LabelSelector,
-    /// On fields.
-    pub fields: FieldSelector,
-}
-
-impl Selection {
-    /// Reads them from the query.
-    pub fn from(context: &Context, resource: &Resource) -> Result<Selection, Failure> {
-        let labels = LabelSelector::parse(context.query.get("labelSelector").unwrap_or(""))
-            .map_err(|e| Failure::bad_request(format!("unable to parse requirement: {e}")))?;
-        let fields = FieldSelector::parse(context.query.get("fieldSelector").unwrap_or(""))
-            .map_err(|e| Failure::bad_request(e.to_string()))?;
-        fields
-            .check(&resource.selectable_fields)
-            .map_err(|e| Failure::bad_request(e.to_string()))?;
-        Ok(Selection { labels, fields })
-    }
-
-    /// Whether an object is selected.
-    pub fn matches(&self, object: &Value) -> bool {
-        self.labels
-            .matches(kube_api::object::at(object, "metadata.labels"))
-            && self.fields.matches(object)
-    }
-}
-
-/// Refuses what the user may not do.
-pub fn authorize(app: &App, user: &User, info: &RequestInfo) -> Result<(), Failure> {
-    let open = ["/healthz", "/livez", "/readyz"];
-    if open.contains(&info.path.as_str()) {
-        return Ok(());
-    }
-    let wanted = Attributes {
-        verb: info.verb.clone(),
-        group: info.group.clone(),
-        resource: info.resource.clone(),
-        subresource: info.subresource.clone(),
-        namespace: info.namespace.clone(),
-        name: info.name.clone(),
-        path: info.path.clone(),
-    };
-    let decision = app.authorizer.authorize(user, &wanted);
-    if decision.allowed {
-        return Ok(());
-    }
-    let mut why = wanted.refusal(user);
-    if !decision.reason.is_empty() {
-        why.push_str(": ");
-        why.push_str(&decision.reason);
-    }
-    if info.resource.is_empty() {
-        return Err(Failure {
-            details: json!({}),
-            ..Failure::new(403, "Forbidden", format!("forbidden: {why}"))
-        });
-    }
-    let qualified = if info.group.is_empty() {
-        info.resource.clone()
-    } else {
-        format!("{}.{}", info.resource, info.group)
-    };
-    let message = if info.name.is_empty() {
-        format!("{qualified} is forbidden: {why}")
-    } else {
-        format!("{qualified} \"{}\" is forbidden: {why}", info.name)
-    };
-    let mut details = json!({"kind": info.resource});
-    if !info.name.is_empty() {
-        details["name"] = json!(info.name);
-    }
-    if !info.group.is_empty() {
-        details["group"] = json!(info.group);
-    }
-    Err(Failure {
-        details,
-        ..Failure::new(403, "Forbidden", message)
-    })
 }

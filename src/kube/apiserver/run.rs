@@ -1,76 +1,77 @@
 //! The `kube-apiserver` program: flags, certificates, the listener.
 
 use std::ffi::OsString;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use component::token::Tokens;
 use go::klog;
 use kube_api::flags::{Flags, Kind, Table};
 use kube_api::resources;
 use net::BoxFuture;
 use net::http::{Handler, Keepalive, Server, ServerOptions};
 use net::tls::ServerConfig;
-use serde_json::Value;
 use tokio::net::TcpListener;
 
-use crate::app::{App, Caches, Settings};
+use crate::app::{App, Settings};
+use crate::audit::Auditor;
 use crate::authn::Authenticator;
 use crate::authz::Authorizer;
+use crate::caches::Caches;
 use crate::encryption::Encryption;
 use crate::etcd::Etcd;
+use crate::filters::{self, Peer};
 use crate::fresh::Fresh;
 use crate::kinds::Kinds;
-use crate::token::Tokens;
+use crate::{admission, bootstrap};
 
 mod certificates;
-
-const NO_CLOUD: &str = "cloud providers are not implemented";
+mod checks;
 
 /// The flags of kube-apiserver that kubeadm's manifest uses, and their neighbours.
 const FLAGS: Table = Table {
     own: &[
+        ("admission-control-config-file", Kind::Value),
         ("advertise-address", Kind::Value),
-        (
-            "allow-privileged",
-            Kind::AcceptedSwitch("privileged containers are always allowed"),
-        ),
+        ("allow-privileged", Kind::Switch),
         ("anonymous-auth", Kind::Switch),
         ("api-audiences", Kind::Value),
         (
             "apiserver-count",
             Kind::Accepted("endpoints are merged, not counted"),
         ),
-        (
-            "audit-log-path",
-            Kind::Refused("audit logging is not implemented"),
-        ),
-        (
-            "audit-policy-file",
-            Kind::Refused("audit logging is not implemented"),
-        ),
+        ("audit-log-compress", Kind::Switch),
+        ("audit-log-format", Kind::Value),
+        ("audit-log-maxage", Kind::Int),
+        ("audit-log-maxbackup", Kind::Int),
+        ("audit-log-maxsize", Kind::Int),
+        ("audit-log-mode", Kind::Value),
+        ("audit-log-path", Kind::Value),
+        ("audit-policy-file", Kind::Value),
+        ("authentication-token-webhook-cache-ttl", Kind::Duration),
+        ("authentication-token-webhook-config-file", Kind::Value),
+        ("authentication-token-webhook-version", Kind::Value),
+        ("authorization-config", Kind::Value),
         ("authorization-mode", Kind::Value),
+        ("authorization-policy-file", Kind::Value),
+        ("authorization-webhook-cache-authorized-ttl", Kind::Duration),
+        (
+            "authorization-webhook-cache-unauthorized-ttl",
+            Kind::Duration,
+        ),
+        ("authorization-webhook-config-file", Kind::Value),
+        ("authorization-webhook-version", Kind::Value),
         ("bind-address", Kind::Value),
         ("client-ca-file", Kind::Value),
-        ("cloud-config", Kind::Refused(NO_CLOUD)),
-        ("cloud-provider", Kind::Refused(NO_CLOUD)),
-        (
-            "default-not-ready-toleration-seconds",
-            Kind::Accepted("the default of 300 is used"),
-        ),
-        (
-            "default-unreachable-toleration-seconds",
-            Kind::Accepted("the default of 300 is used"),
-        ),
+        ("default-not-ready-toleration-seconds", Kind::Int),
+        ("default-unreachable-toleration-seconds", Kind::Int),
         ("disable-admission-plugins", Kind::Value),
         ("enable-admission-plugins", Kind::Value),
-        (
-            "enable-bootstrap-token-auth",
-            Kind::AcceptedSwitch("bootstrap tokens are not implemented"),
-        ),
+        ("enable-bootstrap-token-auth", Kind::Switch),
         ("encryption-provider-config", Kind::Value),
         (
             "encryption-provider-config-automatic-reload",
@@ -78,6 +79,7 @@ const FLAGS: Table = Table {
         ),
         ("etcd-cafile", Kind::Value),
         ("etcd-certfile", Kind::Value),
+        ("etcd-compaction-interval", Kind::Duration),
         ("etcd-keyfile", Kind::Value),
         (
             "etcd-prefix",
@@ -87,7 +89,7 @@ const FLAGS: Table = Table {
         ("event-ttl", Kind::Duration),
         (
             "feature-gates",
-            Kind::Accepted("feature gates are fixed at the 1.32 defaults"),
+            Kind::Accepted("the gates are checked, but keep their defaults"),
         ),
         ("kubelet-certificate-authority", Kind::Value),
         ("kubelet-client-certificate", Kind::Value),
@@ -108,18 +110,10 @@ const FLAGS: Table = Table {
         ),
         ("requestheader-allowed-names", Kind::Value),
         ("requestheader-client-ca-file", Kind::Value),
-        (
-            "requestheader-extra-headers-prefix",
-            Kind::Accepted("extra headers are not read"),
-        ),
-        (
-            "requestheader-group-headers",
-            Kind::Accepted("the header is always X-Remote-Group"),
-        ),
-        (
-            "requestheader-username-headers",
-            Kind::Accepted("the header is always X-Remote-User"),
-        ),
+        ("requestheader-extra-headers-prefix", Kind::Value),
+        ("requestheader-group-headers", Kind::Value),
+        ("requestheader-uid-headers", Kind::Value),
+        ("requestheader-username-headers", Kind::Value),
         (
             "runtime-config",
             Kind::Accepted("the served versions are fixed"),
@@ -157,10 +151,7 @@ const FLAGS: Table = Table {
             Kind::Accepted("the minimum is always TLS 1.2"),
         ),
         ("tls-private-key-file", Kind::Value),
-        (
-            "token-auth-file",
-            Kind::Refused("static tokens are not implemented"),
-        ),
+        ("token-auth-file", Kind::Value),
     ],
     beyond: include_str!("flags/kube-apiserver.txt"),
 };
@@ -183,28 +174,24 @@ pub fn run_apiserver(args: Vec<OsString>) -> ExitCode {
 /// The flags are invalid or the port is taken.
 pub fn embedded(args: Vec<String>, kinds: Kinds) -> BoxFuture<'static, Result<(), String>> {
     Box::pin(async move {
-        let flags = FLAGS.parse(&args)?;
+        let flags = FLAGS.parse(component::version().release, &args)?;
         serve(flags, kinds, Box::pin(std::future::pending())).await
     })
 }
 
 fn network(text: &str) -> Result<(Ipv4Addr, u8), String> {
-    let wrong = || {
-        format!(
-            "invalid argument \"{text}\" for \"--service-cluster-ip-range\" flag: invalid CIDR address: {text}"
-        )
-    };
+    let wrong = || "service-cluster-ip-range[0] is not a valid cidr".to_owned();
     let first = text.split(',').next().unwrap_or(text);
     let (address, bits) = first.split_once('/').ok_or_else(wrong)?;
     let address: Ipv4Addr = address.parse().map_err(|_| wrong())?;
     let bits: u8 = bits.parse().map_err(|_| wrong())?;
-    if bits > 30 {
-        return Err(wrong());
-    }
-    Ok((address, bits))
+    match bits { ..=29 => Ok((address, bits)),
+30..=32 => Err("error determining service IP ranges for primary service cidr: the service cluster IP range must be at least 8 IP addresses".into()),
+_ => Err(wrong()) }
 }
 
 fn settings(flags: &Flags) -> Result<Settings, String> {
+    kube_api::validate::allow_privileged(flags.switch("allow-privileged", false));
     let port = flags.number("secure-port", 6443);
     let address = flags
         .get("advertise-address")
@@ -246,7 +233,6 @@ fn settings(flags: &Flags) -> Result<Settings, String> {
         node_ports,
         event_ttl: i64::try_from(flags.duration_ms("event-ttl", 3_600_000) / 1000).unwrap_or(3600),
         address_types: types,
-        disabled_admission: flags.all("disable-admission-plugins"),
         max_token_seconds: i64::try_from(
             flags.duration_ms("service-account-max-token-expiration", 0) / 1000,
         )
@@ -255,15 +241,8 @@ fn settings(flags: &Flags) -> Result<Settings, String> {
 }
 
 fn etcd_client(flags: &Flags) -> Result<Etcd, String> {
-    let tls = match certificates::roots(flags, "etcd-cafile")? {
-        None => None,
-        roots => Some(certificates::client(
-            flags,
-            roots,
-            "etcd-certfile",
-            "etcd-keyfile",
-        )?),
-    };
+    let tls =
+        certificates::etcd(flags).map_err(|e| format!("error creating storage factory: {e}"))?;
     let etcd = Etcd::new(&flags.all("etcd-servers"), tls)?;
     Ok(match flags.get("encryption-provider-config") {
         Some(path) => etcd.with_encryption(Encryption::load(Path::new(path))?),
@@ -292,99 +271,10 @@ fn tokens(flags: &Flags) -> Result<Tokens, String> {
     .map_err(|e| format!("service account keys: {e}"))
 }
 
-/// Checks that a token's namespace, service account and bound Pod still exist.
-fn alive(caches: &Arc<Caches>) -> crate::token::Alive {
-    let [accounts, pods] =
-        [&resources::SERVICE_ACCOUNTS, &resources::PODS].map(|kind| (kind, caches.of(kind)));
-    Arc::new(move |claims: &Value| {
-        accounts.1.start();
-        let bound = &claims["kubernetes.io"];
-        let text = |path: &str| kube_api::object::text(bound, path);
-        let namespace = text("namespace");
-        let key = accounts.0.key(namespace, text("serviceaccount.name"));
-        let account = accounts.1.get(&key);
-        if account.is_none_or(|a| kube_api::object::uid(&a) != text("serviceaccount.uid")) {
-            return false;
-        }
-        let pod = text("pod.name");
-        if pod.is_empty() {
-            return true;
-        }
-        pods.1.start();
-        pods.1
-            .get(&pods.0.key(namespace, pod))
-            .is_some_and(|p| kube_api::object::uid(&p) == text("pod.uid"))
-    })
-}
-
-/// Plug-ins that are always on here, or whose work is done elsewhere (NodeRestriction
-/// by the node authorizer).
-const ADMISSION: [&str; 13] = [
-    "CertificateApproval",
-    "CertificateSigning",
-    "CertificateSubjectRestriction",
-    "DefaultStorageClass",
-    "DefaultTolerationSeconds",
-    "LimitRanger",
-    "NamespaceLifecycle",
-    "NodeRestriction",
-    "PersistentVolumeClaimResize",
-    "Priority",
-    "ServiceAccount",
-    "StorageObjectInUseProtection",
-    "TaintNodesByCondition",
-];
-
-fn check_admission(flags: &Flags) -> Result<(), String> {
-    for name in flags.all("enable-admission-plugins") {
-        if !ADMISSION.contains(&name.as_str()) {
-            return Err(format!(
-                "--enable-admission-plugins: plugin {name} is not supported here; supported plugins: {}",
-                ADMISSION.join(", ")
-            ));
-        }
-    }
-    for name in flags.all("disable-admission-plugins") {
-        if name != "ServiceAccount" {
-            return Err(format!(
-                "--disable-admission-plugins: plugin {name} can't be disabled here"
-            ));
-        }
-    }
-    Ok(())
-}
-
 fn build(flags: &Flags, kinds: Kinds) -> Result<(App, Fresh<ServerConfig>), String> {
-    let modes = flags.all("authorization-mode");
-    for mode in &modes {
-        if !matches!(mode.as_str(), "AlwaysAllow" | "Node" | "RBAC") {
-            return Err(format!(
-                "--authorization-mode: {mode} is not supported here; use AlwaysAllow, Node or RBAC"
-            ));
-        }
-    }
-    check_admission(flags)?;
     let settings = settings(flags)?;
     let etcd = etcd_client(flags)?;
     let caches = Caches::new(etcd.clone());
-    let authenticator = Authenticator::new(
-        certificates::clients(flags, "client-ca-file")?,
-        certificates::clients(flags, "requestheader-client-ca-file")?,
-        flags.all("requestheader-allowed-names"),
-        tokens(flags)?.with_alive(alive(&caches)),
-        flags.switch("anonymous-auth", true),
-    );
-    let has = |mode: &str| modes.iter().any(|m| m == mode);
-    let authorizer = Authorizer {
-        always: modes.is_empty() || has("AlwaysAllow"),
-        node: has("Node"),
-        rbac: has("RBAC"),
-        cluster_roles: caches.of(&resources::CLUSTER_ROLES),
-        cluster_bindings: caches.of(&resources::CLUSTER_ROLE_BINDINGS),
-        roles: caches.of(&resources::ROLES),
-        bindings: caches.of(&resources::ROLE_BINDINGS),
-        pods: caches.of(&resources::PODS),
-    };
     let server = certificates::server(flags)?;
     let kubelet_tls = certificates::client(
         flags,
@@ -392,19 +282,26 @@ fn build(flags: &Flags, kinds: Kinds) -> Result<(App, Fresh<ServerConfig>), Stri
         "kubelet-client-certificate",
         "kubelet-client-key",
     )?;
-    let app = App::new(
+    let app = App {
+        authorizer: Authorizer::new(flags, Arc::clone(&caches))?,
+        authenticator: Authenticator::new(flags, tokens(flags)?, Arc::clone(&caches))?,
+        auditor: Auditor::new(flags)?,
+        admission: admission::configure(flags)?,
         settings,
         kinds,
         etcd,
         caches,
-        authenticator,
-        authorizer,
         kubelet_tls,
-    );
+        bootstrapped: false.into(),
+        allocation: tokio::sync::Mutex::new(()),
+        stopping: tokio::sync::watch::Sender::new(false),
+    };
     Ok((app, server))
 }
 
 async fn serve(flags: Flags, kinds: Kinds, mut stop: BoxFuture<'static, ()>) -> Result<(), String> {
+    checks::check(&flags)?;
+    klog::info(&format!("Version: {}", component::version()));
     let (app, tls_config) = build(&flags, kinds)?;
     let app = Arc::new(app);
     let bind = flags.get("bind-address").unwrap_or("0.0.0.0");
@@ -412,7 +309,7 @@ async fn serve(flags: Flags, kinds: Kinds, mut stop: BoxFuture<'static, ()>) -> 
         .parse()
         .map_err(|_| format!("--bind-address: \"{bind}\" is not an IP address"))?;
     tokio::select! {
-        () = wait_for_etcd(&app) => {}
+        reached = wait_for_etcd(&app) => reached?,
         // Told to stop before it served anything.
         () = &mut stop => return Ok(()),
     }
@@ -422,24 +319,25 @@ async fn serve(flags: Flags, kinds: Kinds, mut stop: BoxFuture<'static, ()>) -> 
     })?;
     fill_caches(&app).await;
     tokio::spawn(Arc::clone(&app).drop_unused_caches());
+    let interval = Duration::from_millis(flags.duration_ms("etcd-compaction-interval", 300_000));
+    tokio::spawn(app.etcd.clone().compact_every(interval));
+    // Clients that arrive before the default roles exist would be refused, and back off.
+    let _ = tokio::time::timeout(
+        Duration::from_secs(2),
+        tokio::spawn(populate(Arc::clone(&app), flags)),
+    )
+    .await;
     klog::info(&format!("Serving securely on {address}"));
-    let hook = Arc::clone(&app);
-    tokio::spawn(async move {
-        while let Err(error) = crate::bootstrap::bootstrap(&hook).await {
-            klog::warning(&format!("bootstrap objects: {error}"));
-            tokio::time::sleep(Duration::from_millis(200)).await;
-        }
-        hook.bootstrapped.store(true, Ordering::Relaxed);
-    });
     let accept = async {
         loop {
             match listener.accept().await {
-                Ok((stream, _)) => {
+                Ok((stream, from)) => {
                     let _ = stream.set_nodelay(true);
                     tokio::spawn(connection(
                         Arc::clone(&app),
                         tls_config.current(),
                         Box::new(stream),
+                        from.ip(),
                     ));
                 }
                 Err(error) => {
@@ -459,6 +357,16 @@ async fn serve(flags: Flags, kinds: Kinds, mut stop: BoxFuture<'static, ()>) -> 
     Ok(())
 }
 
+/// Creates the objects that every cluster has.
+async fn populate(app: Arc<App>, flags: Flags) {
+    while let Err(error) = bootstrap::bootstrap(&app).await {
+        klog::warning(&format!("bootstrap objects: {error}"));
+        tokio::time::sleep(Duration::from_millis(200)).await;
+    }
+    app.bootstrapped.store(true, Ordering::Relaxed);
+    tokio::spawn(async move { bootstrap::identity::publish(&app, &flags).await });
+}
+
 /// Warms the authentication and authorization caches, so that the first requests aren't denied.
 /// Gives up quickly if etcd is down.
 async fn fill_caches(app: &App) {
@@ -469,6 +377,10 @@ async fn fill_caches(app: &App) {
         &resources::ROLE_BINDINGS,
         &resources::SERVICE_ACCOUNTS,
         &resources::PODS,
+        &resources::NAMESPACES,
+        &resources::RESOURCE_QUOTAS,
+        &resources::MUTATING_WEBHOOK_CONFIGURATIONS,
+        &resources::VALIDATING_WEBHOOK_CONFIGURATIONS,
     ];
     let filled = kinds.map(|resource| {
         let cache = app.cache(resource);
@@ -479,10 +391,10 @@ async fn fill_caches(app: &App) {
 
 /// Like the reference, waits a while for etcd and then gives up, so that the supervisor sees it
 /// fail.
-async fn wait_for_etcd(app: &App) {
+async fn wait_for_etcd(app: &App) -> Result<(), String> {
     for _ in 0..20 {
         if app.etcd.probe(Duration::from_secs(1)).await.is_ok() {
-            return;
+            return Ok(());
         }
         for (address, trouble) in app.etcd.troubles() {
             klog::warning(&format!(
@@ -491,21 +403,22 @@ async fn wait_for_etcd(app: &App) {
             ));
         }
     }
-    klog::fatal("Error creating leases: error creating storage factory: context deadline exceeded");
+    Err(
+        "error creating storage factory: etcd grpc connection not ready: context deadline exceeded"
+            .into(),
+    )
 }
 
-async fn connection(app: Arc<App>, tls: ServerConfig, stream: net::Stream) {
+async fn connection(app: Arc<App>, tls: ServerConfig, stream: net::Stream, address: IpAddr) {
     let Ok(client) = net::tls::accept(tls, stream).await else {
         return;
     };
-    let certificates = Arc::new(client.certificates);
-    let handler: Handler = Arc::new(move |request| {
-        Box::pin(crate::server::handle(
-            app.clone(),
-            certificates.clone(),
-            request,
-        ))
+    let peer = Arc::new(Peer {
+        address,
+        certificates: client.certificates,
     });
+    let handler: Handler =
+        Arc::new(move |request| Box::pin(filters::handle(app.clone(), peer.clone(), request)));
     let server = Server::new(ServerOptions {
         max_concurrent_streams: 250,
         keepalive: Some(Keepalive {

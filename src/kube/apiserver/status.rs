@@ -1,5 +1,5 @@
 //! `Status` responses, with the messages, reasons and codes of apimachinery's
-//! `api/errors/errors.go` (v0.32).
+//! `api/errors/errors.go` (0.37).
 
 use kube_api::resources::Resource;
 use kube_api::validate::FieldError;
@@ -17,14 +17,19 @@ pub struct Failure {
     pub message: String,
     /// The `details` field; null if there is none.
     pub details: Value,
+    /// How to go on after a page has expired.
+    pub continue_token: Option<String>,
 }
 
 fn details(resource: &Resource, name: &str) -> Value {
     kind_details(&resource.group, &resource.plural, name)
 }
 
-fn kind_details(group: &str, kind: &str, name: &str) -> Value {
-    let mut details = json!({"kind": kind});
+pub fn kind_details(group: &str, kind: &str, name: &str) -> Value {
+    let mut details = json!({});
+    if !kind.is_empty() {
+        details["kind"] = json!(kind);
+    }
     if !name.is_empty() {
         details["name"] = json!(name);
     }
@@ -42,7 +47,28 @@ impl Failure {
             reason,
             message: message.into(),
             details: Value::Null,
+            continue_token: None,
         }
+    }
+    /// Sets the `details` field.
+    pub fn with_details(self, details: Value) -> Failure {
+        Failure { details, ..self }
+    }
+    /// 413.
+    pub fn too_large(why: &str) -> Failure {
+        Failure::new(
+            413,
+            "RequestEntityTooLarge",
+            format!("Request entity too large: {why}"),
+        )
+    }
+    /// 504 for a resource version that this server hasn't reached.
+    pub fn future_version(wanted: i64, current: i64) -> Failure {
+        let message = format!("Timeout: Too large resource version: {wanted}, current: {current}");
+        let cause =
+            json!({"reason": "ResourceVersionTooLarge", "message": "Too large resource version"});
+        Failure::new(504, "Timeout", message)
+            .with_details(json!({"retryAfterSeconds": 1, "causes": [cause]}))
     }
     /// 404 for an object.
     pub fn not_found(resource: &Resource, name: &str) -> Failure {
@@ -51,12 +77,13 @@ impl Failure {
             reason: "NotFound",
             message: format!("{} \"{name}\" not found", resource.qualified()),
             details: details(resource, name),
+            continue_token: None,
         }
     }
     /// 404 for a path that nothing is served at.
     pub fn no_such_path() -> Failure {
         Failure {
-            details: json!({"causes": [{"reason": "UnexpectedServerResponse", "message": "404 page not found"}]}),
+            details: json!({}),
             ..Failure::new(
                 404,
                 "NotFound",
@@ -71,6 +98,7 @@ impl Failure {
             reason: "AlreadyExists",
             message: format!("{} \"{name}\" already exists", resource.qualified()),
             details: details(resource, name),
+            continue_token: None,
         }
     }
     /// 409: the object changed meanwhile, or is not the one that was meant.
@@ -83,6 +111,7 @@ impl Failure {
                 resource.qualified()
             ),
             details: details(resource, name),
+            continue_token: None,
         }
     }
     /// 409 with the usual reason.
@@ -109,6 +138,7 @@ impl Failure {
             reason: "Forbidden",
             message,
             details: details(resource, name),
+            continue_token: None,
         }
     }
     /// 405.
@@ -118,6 +148,7 @@ impl Failure {
             "MethodNotAllowed",
             "the server does not allow this method on the requested resource",
         )
+        .with_details(json!({}))
     }
     /// 401.
     pub fn unauthorized() -> Failure {
@@ -150,6 +181,7 @@ impl Failure {
             reason: "Invalid",
             message: format!("{qualified} \"{name}\" is invalid: {text}"),
             details,
+            continue_token: None,
         }
     }
     /// 410: the revision was compacted or fell out of the cache.
@@ -167,7 +199,7 @@ impl Failure {
             )
         }
     }
-    /// 500 for an etcd error.
+    /// 500 without a reason, as for an etcd error.
     pub fn storage(message: impl Into<String>) -> Failure {
         Failure::new(500, "", message)
     }
@@ -192,6 +224,9 @@ impl Failure {
         }
         if !self.details.is_null() {
             status["details"] = self.details.clone();
+        }
+        if let Some(token) = &self.continue_token {
+            status["metadata"]["continue"] = json!(token);
         }
         status
     }

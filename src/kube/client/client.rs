@@ -12,6 +12,8 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::{Config, Error, Lines, Result, error::failure};
 
+mod account;
+
 const JSON: &str = "application/json";
 /// The media type of a JSON patch (RFC 6902).
 pub const JSON_PATCH: &str = "application/json-patch+json";
@@ -36,7 +38,7 @@ enum Transport {
 
 /// A client of one API server. It connects on demand; clones share its connections.
 #[derive(Clone)]
-pub struct Client(Arc<Shared>);
+pub struct Client(Arc<Shared>, Option<Arc<account::Account>>);
 
 struct Shared {
     config: Config,
@@ -52,11 +54,21 @@ impl Client {
         } else {
             Transport::Http1(Pool::new(dialer))
         };
-        Self(Arc::new(Shared {
-            config,
-            transport,
-            warnings: Mutex::default(),
-        }))
+        Self(
+            Arc::new(Shared {
+                config,
+                transport,
+                warnings: Mutex::default(),
+            }),
+            None,
+        )
+    }
+
+    /// A client on the same connections that acts as a service account in `kube-system`, which
+    /// `issuer` creates on first use. `self` must have no credentials of its own.
+    pub fn as_service_account(&self, issuer: &Client, name: &'static str) -> Self {
+        let account = account::Account::new(issuer.clone(), name);
+        Self(Arc::clone(&self.0), Some(Arc::new(account)))
     }
 
     /// A client with the settings of [`Config::from_kubeconfig`].
@@ -82,7 +94,12 @@ impl Client {
         body: Bytes,
     ) -> BoxFuture<'a, Result<Response<Incoming>>> {
         Box::pin(async move {
-            let request = self.request(&method, path, headers, body)?;
+            let mut request = self.request(&method, path, headers, body)?;
+            if let Some(account) = &self.1
+                && let Ok(value) = account.authorization().await?.parse()
+            {
+                request.headers_mut().insert(header::AUTHORIZATION, value);
+            }
             let response = match &self.0.transport {
                 Transport::Http1(pool) => pool.send(request),
                 Transport::Http2(channel) => channel.send(request),
@@ -97,6 +114,11 @@ impl Client {
                     Error::NoResponse { request, cause }
                 })?;
             self.report_warnings(response.headers());
+            if let Some(account) = &self.1
+                && response.status() == StatusCode::UNAUTHORIZED
+            {
+                account.forget().await;
+            }
             Ok(response)
         })
     }

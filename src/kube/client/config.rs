@@ -70,16 +70,28 @@ impl Config {
     /// The settings of a long-running program, from the current context of a kubeconfig:
     /// HTTP/2, 5 seconds to connect and 30 for a request.
     pub fn from_kubeconfig(path: &Path, agent: &str) -> Result<Self> {
+        Self::load(path, agent, true)
+    }
+
+    /// Like [`Config::from_kubeconfig`], without the user's credentials.
+    pub fn anonymous(path: &Path, agent: &str) -> Result<Self> {
+        Self::load(path, agent, false)
+    }
+
+    fn load(path: &Path, agent: &str, credentials: bool) -> Result<Self> {
         let file = path.display().to_string();
         let invalid = |reason: &dyn std::fmt::Display| Error::Config(format!("{file}: {reason}"));
         let bytes = tls::read_file(path).map_err(Error::Config)?;
         let parsed = kubeconfig::parse(&file, &String::from_utf8_lossy(&bytes));
         let mut parsed = parsed.map_err(|error| Error::Config(error.to_string()))?;
         kubeconfig::anchor_files(&mut parsed, path.parent().unwrap_or(Path::new("/")));
-        let context =
+        let mut context =
             kubeconfig::choose(&parsed, &Overrides::default()).map_err(|e| invalid(&e))?;
         if field(&context.cluster, "server").is_none() {
             return Err(invalid(&"the cluster has no server"));
+        }
+        if !credentials {
+            context.user.clear();
         }
         let mut config = Self::from_context(&context, agent).map_err(|e| invalid(&e))?;
         config.http2 = true;

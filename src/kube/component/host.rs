@@ -2,6 +2,8 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use kube_api::version::{NODE_FILE, VARIABLE, Version};
+
 /// Seconds since the Unix epoch.
 pub fn now() -> i64 {
     now_micro() / 1_000_000
@@ -43,4 +45,14 @@ pub fn hostname() -> String {
     std::fs::read_to_string("/proc/sys/kernel/hostname")
         .map(|name| name.trim().to_owned())
         .unwrap_or_default()
+}
+
+/// The Kubernetes version of this process: that of its container's image, or else of its node.
+/// Outside a lab, it is the default version.
+pub fn version() -> Version {
+    static VERSION: std::sync::OnceLock<Version> = std::sync::OnceLock::new();
+    *VERSION.get_or_init(|| {
+        let tag = std::env::var(VARIABLE).or_else(|_| std::fs::read_to_string(NODE_FILE));
+        Version::from_tag(tag.unwrap_or_default().trim()).unwrap_or_default()
+    })
 }

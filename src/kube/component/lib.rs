@@ -8,14 +8,15 @@ use std::io::Write as _;
 use std::pin::Pin;
 use std::process::ExitCode;
 
-use kube_api::flags;
+use kube_api::flags::{self, gates};
 
 pub mod health;
 mod host;
+pub mod token;
 
 use go::klog;
 
-pub use host::{hostname, now, now_micro, random, uuid};
+pub use host::{hostname, now, now_micro, random, uuid, version};
 
 /// The main task of a component. An error is logged and ends the process.
 pub type Work = Pin<Box<dyn Future<Output = Result<(), String>>>>;
@@ -43,7 +44,11 @@ pub fn run(
             return ExitCode::FAILURE;
         }
     };
-    match runtime.block_on(work(flags)) {
+    let gates = set_feature_gates(gates::Settings::new(), &flags);
+    match gates
+        .and_then(|()| check_choices(&flags))
+        .and_then(|()| runtime.block_on(work(flags)))
+    {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             klog::error(&go::klog::structured("command failed", &[("err", &error)]));
@@ -60,16 +65,16 @@ fn parse(name: &str, args: &[OsString], table: flags::Table) -> Result<flags::Fl
         .skip(1)
         .map(|word| word.to_string_lossy().into_owned())
         .collect();
-    let flags = table.parse(&words).map_err(|error| {
+    let flags = table.parse(version().release, &words).map_err(|error| {
         // Only the API server sets cobra's `SilenceUsage`.
         if name != "kube-apiserver" {
-            eprintln!("{}", table.usage(name));
+            eprintln!("{}", table.usage(version().release, name));
         }
         eprintln!("Error: {error}");
         ExitCode::FAILURE
     })?;
     let text = if flags.switch("help", false) {
-        table.usage(name)
+        table.usage(version().release, name)
     } else if flags.args().iter().any(|arg| !arg.is_empty()) {
         let args: Vec<String> = flags.args().iter().map(go::quote).collect();
         eprintln!(
@@ -78,13 +83,83 @@ fn parse(name: &str, args: &[OsString], table: flags::Table) -> Result<flags::Fl
         );
         return Err(ExitCode::FAILURE);
     } else if flags.switch("version", false) {
-        format!("Kubernetes {}\n", kube_api::openapi::VERSION)
+        format!("Kubernetes {}\n", version())
     } else {
         return Ok(flags);
     };
     // The reader may be gone already (`| head`).
     let _ = std::io::stdout().write_all(text.as_bytes());
     Err(ExitCode::SUCCESS)
+}
+
+/// Checks the feature gates of a configuration file together with `--feature-gates`, which
+/// overrides them, and logs those that have no effect.
+///
+/// # Errors
+/// The real component's message for an invalid gate.
+pub fn set_feature_gates(
+    mut settings: gates::Settings,
+    flags: &flags::Flags,
+) -> Result<(), String> {
+    settings.extend(gates::parse(&flags.all("feature-gates"))?);
+    for warning in gates::check(version().release, &settings)? {
+        klog::warning(&warning);
+    }
+    Ok(())
+}
+
+/// Checks flags that are ignored here, but stop the real component if they are misspelt.
+fn check_choices(flags: &flags::Flags) -> Result<(), String> {
+    if let Some(format) = flags.get("logging-format")
+        && !matches!(format, "text" | "json")
+    {
+        return Err(format!(
+            "format: Invalid value: {format:?}: Unsupported log format"
+        ));
+    }
+    match flags.get("tls-min-version") {
+        None | Some("VersionTLS10" | "VersionTLS11" | "VersionTLS12" | "VersionTLS13") => Ok(()),
+        Some(other) => Err(format!("unknown tls version {other:?}")),
+    }
+}
+
+/// Flags that name a file which must exist, and how the error starts if it doesn't.
+#[rustfmt::skip]
+const REQUIRED_FILES: [(&str, &str); 5] = [
+    ("kubeconfig", "stat"),
+    ("authentication-kubeconfig", "failed to get delegated authentication kubeconfig: failed to get delegated authentication kubeconfig: stat"),
+    ("client-ca-file", "unable to load client CA provider: open"),
+    ("requestheader-client-ca-file", "unable to create request header authentication config: open"),
+    ("authorization-kubeconfig", "failed to get delegated authorization kubeconfig: stat"),
+];
+
+/// The kubeconfig of the controller manager or the scheduler.
+///
+/// # Errors
+/// The real message if there is none, or if another flag names a missing file.
+pub fn kubeconfig(flags: &flags::Flags) -> Result<&str, String> {
+    const NONE: &str = "invalid configuration: no configuration has been provided, try setting KUBERNETES_MASTER environment variable";
+    let Some(kubeconfig) = flags.get("kubeconfig") else {
+        klog::warning(
+            "Neither --kubeconfig nor --master was specified.  Using the inClusterConfig.  This might not work.",
+        );
+        klog::warning(
+            "error creating inClusterConfig, falling back to default config: unable to load in-cluster configuration, KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT must be defined",
+        );
+        return Err(NONE.into());
+    };
+    for (flag, context) in REQUIRED_FILES {
+        let Some(path) = flags.get(flag) else {
+            continue;
+        };
+        let file =
+            std::fs::metadata(path).map_err(|e| format!("{context} {path}: {}", go::errno(&e)))?;
+        // A misspelt hostPath of the type FileOrCreate gives an empty file.
+        if flag == "kubeconfig" && file.len() == 0 {
+            return Err(NONE.into());
+        }
+    }
+    Ok(kubeconfig)
 }
 
 /// Completes on a termination signal.

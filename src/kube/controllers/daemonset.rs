@@ -103,6 +103,10 @@ impl Controller {
             owner,
         );
         pod["metadata"]["labels"][HASH] = json!(hash);
+        let generation = object::annotation(daemon, "deprecated.daemonset.template.generation");
+        if !generation.is_empty() {
+            pod["metadata"]["labels"]["pod-template-generation"] = json!(generation);
+        }
         if let Some(spec) = pod.get_mut("spec") {
             tolerations(spec);
             // The Pod is tied to its node; the scheduler binds it.

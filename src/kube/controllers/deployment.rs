@@ -320,17 +320,12 @@ impl Controller {
         if wanted.is_empty() || annotation(deployment, REVISION) == wanted {
             return Ok(());
         }
-        let patch = json!({"metadata": {"annotations": {REVISION: wanted}}});
+        let mut noted = deployment.clone();
+        object::set_annotation(&mut noted, REVISION, wanted);
         let written = self
             .shared
             .client
-            .patch(
-                &self.deployments.resource,
-                object::namespace(deployment),
-                object::name(deployment),
-                "",
-                &patch,
-            )
+            .update(&self.deployments.resource, &noted, "status")
             .await?;
         self.deployments.observe(&written);
         Ok(())

@@ -117,6 +117,20 @@ fn reference(pod: &Value) -> Value {
     json!({"kind": "Pod", "namespace": object::namespace(pod), "name": object::name(pod), "uid": object::uid(pod)})
 }
 
+/// Notes when the Service was created or, if that is later, a Pod's readiness last changed.
+fn set_trigger_time(endpoints: &mut Value, service: &Value, pods: &[Arc<Value>]) {
+    let time = (pods
+        .iter()
+        .filter_map(|pod| object::condition(pod, "Ready")))
+    .map(|ready| text(ready, "lastTransitionTime"))
+    .fold(text(service, "metadata.creationTimestamp"), Ord::max);
+    object::set_annotation(
+        endpoints,
+        "endpoints.kubernetes.io/last-change-trigger-time",
+        time,
+    );
+}
+
 impl Controller {
     async fn sync(&self, key: &str) -> Result<()> {
         for store in [&self.services, &self.pods, &self.endpoints, &self.slices] {
@@ -217,10 +231,10 @@ impl Controller {
         if text(service, "spec.clusterIP") == "None" {
             labels["service.kubernetes.io/headless"] = json!("");
         }
+        labels["endpoints.kubernetes.io/managed-by"] = json!("endpoint-controller");
         let same = current.as_ref().is_some_and(|current| {
             list(current, "subsets") == subsets.as_slice()
-                && (at(current, "metadata.labels") == &labels
-                    || (at(current, "metadata.labels").is_null() && labels == json!({})))
+                && at(current, "metadata.labels") == &labels
         });
         if same {
             return Ok(());
@@ -231,6 +245,7 @@ impl Controller {
             None => json!({"metadata": {"name": object::name(service), "namespace": namespace}}),
         };
         set(&mut new, "metadata.labels", labels);
+        set_trigger_time(&mut new, service, pods);
         set(&mut new, "subsets", json!(subsets));
         let written = if current.is_some() {
             self.shared
@@ -309,16 +324,17 @@ impl Controller {
                 "ownerReferences": [owner(service, &self.services.resource)]}, "addressType": "IPv4"}),
         };
         set(&mut new, "metadata.labels", labels);
+        set_trigger_time(&mut new, service, pods);
         set(&mut new, "endpoints", json!(endpoints));
         set(&mut new, "ports", json!(ports));
         let written = if current.is_some() {
             self.shared
-                .client
+                .client_of("endpointslice-controller")
                 .update(&self.slices.resource, &new, "")
                 .await
         } else {
             self.shared
-                .client
+                .client_of("endpointslice-controller")
                 .create(&self.slices.resource, namespace, new)
                 .await
         };

@@ -8,6 +8,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
 
+use component::token::Tokens;
 use kube_api::flags::{Flags, Kind, Table};
 use kube_api::object::{self, text};
 use kube_api::resources::Resource;
@@ -28,32 +29,67 @@ mod garbage;
 mod namespace;
 mod node;
 mod protection;
+mod quota;
 mod replicaset;
 mod rollout;
 mod signer;
 mod template;
+mod tokens;
+mod ttl;
 mod volumes;
 
 /// Registers a controller's handlers and starts its workers, before any informer runs.
 type Start = fn(&Arc<Shared>);
 
 /// All controllers, by their names in `--controllers` without the suffix `-controller`.
-const CONTROLLERS: &[(&str, Start)] = &[
-    ("certificatesigningrequest-signing", signer::start),
-    ("clusterrole-aggregation", aggregation::start),
-    ("daemonset", daemonset::start),
-    ("deployment", deployment::start),
-    ("disruption", disruption::start),
-    ("endpoints", endpoints::start),
-    ("garbage-collector", garbage::start),
-    ("namespace", namespace::start),
-    ("node-ipam", cidr::start),
-    ("node-lifecycle", node::start),
-    ("persistentvolume-binder", volumes::start),
-    ("persistentvolume-protection", protection::start_volumes),
-    ("persistentvolumeclaim-protection", protection::start_claims),
-    ("replicaset", replicaset::start),
-    ("serviceaccount", accounts::start),
+/// The second name is the service account; empty means the manager's own identity.
+const CONTROLLERS: &[(&str, &str, Start)] = &[
+    (
+        "certificatesigningrequest-signing",
+        "certificate-controller",
+        signer::start,
+    ),
+    (
+        "clusterrole-aggregation",
+        "clusterrole-aggregation-controller",
+        aggregation::start,
+    ),
+    ("daemonset", "daemon-set-controller", daemonset::start),
+    ("deployment", "deployment-controller", deployment::start),
+    ("disruption", "disruption-controller", disruption::start),
+    ("endpoints", "endpoint-controller", endpoints::start),
+    (
+        "garbage-collector",
+        "generic-garbage-collector",
+        garbage::start,
+    ),
+    ("namespace", "namespace-controller", namespace::start),
+    ("node-ipam", "node-controller", cidr::start),
+    ("node-lifecycle", "node-controller", node::start),
+    (
+        "persistentvolume-binder",
+        "persistent-volume-binder",
+        volumes::start,
+    ),
+    (
+        "persistentvolume-protection",
+        "pv-protection-controller",
+        protection::start_volumes,
+    ),
+    (
+        "persistentvolumeclaim-protection",
+        "pvc-protection-controller",
+        protection::start_claims,
+    ),
+    ("replicaset", "replicaset-controller", replicaset::start),
+    ("resourcequota", "resourcequota-controller", quota::start),
+    (
+        "serviceaccount",
+        "service-account-controller",
+        accounts::start,
+    ),
+    ("serviceaccount-token", "", tokens::start),
+    ("ttl", "ttl-controller", ttl::start),
 ];
 
 /// The flags of kube-controller-manager that kubeadm's manifest uses.
@@ -89,7 +125,7 @@ const FLAGS: Table = Table {
         ("controllers", Kind::Value),
         (
             "feature-gates",
-            Kind::Accepted("feature gates are fixed at the 1.32 defaults"),
+            Kind::Accepted("the gates are checked, but keep their defaults"),
         ),
         ("kubeconfig", Kind::Value),
         ("leader-elect", Kind::Switch),
@@ -106,33 +142,38 @@ const FLAGS: Table = Table {
             Kind::Accepted("no endpoint requires authentication"),
         ),
         ("root-ca-file", Kind::Value),
-        (
-            "service-account-private-key-file",
-            Kind::Accepted("token Secrets are not implemented"),
-        ),
+        ("service-account-private-key-file", Kind::Value),
         (
             "service-cluster-ip-range",
             Kind::Accepted("the API server allocates Service IPs"),
         ),
-        (
-            "use-service-account-credentials",
-            Kind::AcceptedSwitch("the controllers run as system:kube-controller-manager"),
-        ),
+        ("use-service-account-credentials", Kind::Switch),
     ],
     beyond: include_str!("flags.txt"),
 };
 
-/// State shared by all controllers.
+/// A controller's client, and the state that all controllers share.
+#[derive(Clone)]
 struct Shared {
     client: Client,
+    /// The manager's own identity, which may watch everything but write very little.
+    manager: Client,
+    /// A client for each service account; empty without `--use-service-account-credentials`.
+    accounts: Arc<[(&'static str, Client)]>,
     events: Recorder,
-    settings: Settings,
-    stores: Mutex<Vec<Arc<Store>>>,
+    settings: Arc<Settings>,
+    stores: Arc<Mutex<Vec<Arc<Store>>>>,
     /// Set once all controllers have added their handlers; informers wait for it.
     started: watch::Sender<bool>,
 }
 
 impl Shared {
+    /// The client of one of [`accounts::OF_CONTROLLERS`].
+    fn client_of(&self, account: &str) -> &Client {
+        let found = self.accounts.iter().find(|(name, _)| *name == account);
+        found.map_or(&self.manager, |(_, client)| client)
+    }
+
     /// Runs a controller that watches one kind. `sync` gets the key of each new or changed
     /// object for which `needs_work` holds, one at a time, and is retried if it fails.
     fn reconcile<F>(
@@ -162,7 +203,7 @@ impl Shared {
         }
         let store = Store::new(resource, "");
         stores.push(Arc::clone(&store));
-        let run = Arc::clone(&store).run(self.client.clone());
+        let run = Arc::clone(&store).run(self.manager.clone());
         let mut started = self.started.subscribe();
         tokio::spawn(async move {
             if started.wait_for(|started| *started).await.is_ok() {
@@ -188,6 +229,7 @@ struct Settings {
     node_grace_ms: u64,
     pod_range: Option<cidr::Range>,
     signing: Option<signer::Authority>,
+    tokens: Option<Tokens>,
 }
 
 impl Settings {
@@ -216,24 +258,49 @@ impl Settings {
             node_grace_ms,
             pod_range,
             signing: signing(flags)?,
+            tokens: flags
+                .get("service-account-private-key-file")
+                .map(token_key)
+                .transpose()?,
         })
     }
 
-    /// Whether a controller is to run, by its name with or without `-controller`.
+    /// Whether a controller is to run, by its name or its older alias.
     /// Source: `IsControllerEnabled`, `staging/src/k8s.io/controller-manager/app/helper.go`, 1.32.
     fn on(&self, name: &str) -> bool {
-        let short = name.trim_end_matches("-controller");
-        let is = |listed: &str| listed == name || listed == short;
+        let is = |listed: &str| full_name(listed) == Some(name);
         let off = |listed: &String| listed.strip_prefix('-').is_some_and(is);
         let all = self.listed.is_empty() || self.listed.iter().any(|listed| listed == "*");
         self.listed.iter().any(|listed| is(listed)) || all && !self.listed.iter().any(off)
     }
 }
 
+/// The full name of one of Kubernetes' controllers, given that or its alias.
+fn full_name(name: &str) -> Option<&'static str> {
+    let mut lines = include_str!("names.txt").lines();
+    lines
+        .find(|line| line.split(' ').any(|known| known == name))?
+        .split(' ')
+        .next()
+}
+
 async fn manage(flags: Flags) -> Result<(), String> {
-    let path = flags.get("kubeconfig").ok_or("--kubeconfig is required")?;
+    for listed in flags.all("controllers") {
+        let name = listed.trim_start_matches('-');
+        if listed != "*" && full_name(name).is_none() {
+            return Err(format!("{name:?} is not in the list of known controllers"));
+        }
+    }
+    let path = component::kubeconfig(&flags)?;
     let client = Client::from_kubeconfig(Path::new(path), "kube-controller-manager")?;
     let settings = Settings::read(&flags)?;
+    let mut accounts = Vec::new();
+    if flags.switch("use-service-account-credentials", false) {
+        let config = kube_client::Config::anonymous(Path::new(path), "kube-controller-manager");
+        let anonymous = Client::new(config.map_err(|e| e.to_string())?);
+        let names = accounts::OF_CONTROLLERS.split(' ');
+        accounts.extend(names.map(|name| (name, anonymous.as_service_account(&client, name))));
+    }
     component::health::serve(&flags, 10257).await?;
     if flags.switch("leader-elect", true) {
         tokio::select! {
@@ -243,19 +310,32 @@ async fn manage(flags: Flags) -> Result<(), String> {
     }
     let shared = Arc::new(Shared {
         events: Recorder::start(client.clone(), "controllermanager"),
+        manager: client.clone(),
         client,
-        settings,
-        stores: Mutex::default(),
+        accounts: accounts.into(),
+        settings: Arc::new(settings),
+        stores: Arc::default(),
         started: watch::Sender::new(false),
     });
-    for (name, start) in CONTROLLERS {
+    for (name, account, start) in CONTROLLERS {
         if shared.settings.on(&format!("{name}-controller")) {
-            start(&shared);
+            start(&Arc::new(Shared {
+                client: shared.client_of(account).clone(),
+                ..Shared::clone(&shared)
+            }));
         }
     }
     shared.started.send_replace(true);
+    tokio::spawn(accounts::create_for_controllers(shared));
     component::terminated().await;
     Ok(())
+}
+
+fn token_key(path: &str) -> Result<Tokens, String> {
+    std::fs::read(path)
+        .map_err(|e| format!("open {path}: {}", go::errno(&e)))
+        .and_then(|pem| Tokens::new(Some(&pem), &[], Vec::new(), Vec::new()))
+        .map_err(|e| format!("error reading key for service account token controller: {e}"))
 }
 
 /// The signing CA; `None` unless both files are given. Unreadable files are fatal, as in
@@ -322,6 +402,7 @@ mod tests {
             ("*,bootstrapsigner,tokencleaner", true, true),
             ("*,-deployment", false, true),
             ("-node-lifecycle-controller,*", true, false),
+            ("*,-nodelifecycle", true, false),
             ("deployment-controller", true, false),
             ("deployment,-deployment", true, false),
         ] {
@@ -335,6 +416,7 @@ mod tests {
                 node_grace_ms: 0,
                 pod_range: None,
                 signing: None,
+                tokens: None,
             };
             let on = ["deployment-controller", "node-lifecycle-controller"].map(|n| settings.on(n));
             assert_eq!(on, [deployment, node], "{listed:?}");

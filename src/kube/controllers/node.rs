@@ -54,6 +54,9 @@ pub fn start(shared: &Arc<Shared>) {
     let it = Arc::clone(&controller);
     controller.nodes.on_change(move |old, new| match new {
         Some(node) => {
+            if old.is_none() {
+                it.announce(node, "RegisteredNode", "Registered", "in");
+            }
             let ready = |n: &Value| {
                 condition(n, "Ready")
                     .map(|c| text(c, "lastHeartbeatTime").to_string())
@@ -70,6 +73,7 @@ pub fn start(shared: &Arc<Shared>) {
         }
         None => {
             if let Some(node) = old {
+                it.announce(node, "RemovingNode", "Removing", "from");
                 it.heard.lock().remove(object::name(node));
                 it.wake_pods(object::name(node));
             }
@@ -108,6 +112,14 @@ pub fn start(shared: &Arc<Shared>) {
 }
 
 impl Controller {
+    /// Records that a node was added or removed.
+    fn announce(&self, node: &Value, reason: &str, verb: &str, preposition: &str) {
+        let name = object::name(node);
+        let message = format!("Node {name} event: {verb} Node {name} {preposition} Controller");
+        self.events
+            .normal(&self.nodes.resource.typed(node), reason, message);
+    }
+
     /// Records a heartbeat. Returns true if the node had been overdue.
     fn hear(&self, name: &str, mark: &str) -> bool {
         let mut heard = self.heard.lock();

@@ -1,29 +1,39 @@
 //! The API client, with its errors converted to kubectl's.
 
-use crate::error::{Error, Outcome};
+use crate::error::{Error, Outcome, fail};
 use bytes::Bytes;
 use http::{HeaderMap, Method};
 use kube_client::{Config, Lines};
 use serde_json::Value;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 pub use kube_client::{APPLY_PATCH, JSON_PATCH, MERGE_PATCH, STRATEGIC_PATCH};
 
-/// The User-Agent.
-pub const AGENT: &str = concat!(
-    "kubectl/v1.32.3 (linux/amd64) kubedrill/",
-    env!("CARGO_PKG_VERSION")
-);
+static WARNINGS: AtomicUsize = AtomicUsize::new(0);
+
+/// Fails if the server has sent any warning.
+pub fn deny_warnings() -> Outcome {
+    match WARNINGS.load(Ordering::Relaxed) {
+        0 => Ok(()),
+        1 => fail("1 warning received"),
+        count => fail(format!("{count} warnings received")),
+    }
+}
 
 /// A [`kube_client::Client`] that prints the server's warnings.
 pub struct Client {
     /// `host:port`, as error messages show it.
     pub host: String,
-    api: kube_client::Client,
+    /// The underlying client, whose errors are not converted.
+    pub api: kube_client::Client,
 }
 
 impl Client {
     pub fn new(mut config: Config) -> Self {
-        config.on_warning = Some(|text| eprintln!("Warning: {text}"));
+        config.on_warning = Some(|text| {
+            WARNINGS.fetch_add(1, Ordering::Relaxed);
+            eprintln!("Warning: {text}");
+        });
         Self {
             host: config.dialer.address.to_string(),
             api: kube_client::Client::new(config),

@@ -1,6 +1,6 @@
 //! The context of a running command: its flags, kubeconfig, client and namespace.
 
-use crate::client::{AGENT, Client};
+use crate::client::Client;
 use crate::error::{Outcome, fail};
 use crate::files;
 use crate::flags::Flags;
@@ -123,7 +123,10 @@ impl Cx {
         if let Some(client) = self.client.get() {
             return Ok(client);
         }
-        let mut config = kube_client::Config::from_context(self.chosen()?, AGENT)?;
+        let mut config = kube_client::Config::from_context(
+            self.chosen()?,
+            &component::version().user_agent("kubectl"),
+        )?;
         if !self.text("as").is_empty() {
             config
                 .headers
@@ -137,7 +140,21 @@ impl Cx {
         for group in self.flags.list("as-group") {
             config.headers.push(("Impersonate-Group", group.to_owned()));
         }
-        if (self.flags.given("as-group") || self.flags.given("as-uid"))
+        for (key, value) in self
+            .flags
+            .list("as-user-extra")
+            .iter()
+            .filter_map(|pair| pair.split_once('='))
+        {
+            let header = format!("Impersonate-Extra-{}", kube_api::request::escape(key));
+            config.headers.push((header.leak(), value.to_owned()));
+        }
+        if !self.flags.global("proxy-url").is_empty() {
+            return fail("--proxy-url is not supported by this kubectl");
+        }
+        if ["as-group", "as-uid", "as-user-extra"]
+            .iter()
+            .any(|flag| self.flags.given(flag))
             && self.text("as").is_empty()
         {
             return fail(format!(
@@ -209,6 +226,14 @@ pub fn put_bytes(bytes: &[u8]) -> Outcome {
 /// Writes a line to standard output.
 pub fn say(text: impl std::fmt::Display) -> Outcome {
     put(&format!("{text}\n"))
+}
+
+/// Asks a question; only `y` means yes.
+pub fn confirm(question: &str) -> Outcome<bool> {
+    put(&format!("{question} (y/N): "))?;
+    let mut answer = String::new();
+    std::io::stdin().read_line(&mut answer)?;
+    Ok(answer.trim().eq_ignore_ascii_case("y"))
 }
 
 /// Seconds since 1970.

@@ -2,7 +2,7 @@
 //! for six hours in `~/.kube/cache/discovery/HOST_PORT`. This is why an unreachable server produces
 //! one error line with a fresh cache and six without.
 //!
-//! Reference: `client-go/discovery/cached` of Kubernetes 1.32.
+//! Reference: `client-go/discovery/cached` of Kubernetes 1.37.
 
 use crate::cx::Cx;
 use crate::error::{Error, Outcome};
@@ -50,9 +50,12 @@ pub async fn ask(cx: &Cx, tries: usize) -> Outcome {
             // A user who can't run discovery may still be allowed to run the command.
             Err(e) if matches!(e.reason(), "Forbidden" | "NotFound") => return Ok(()),
             Err(e) => {
-                let why = format!("couldn't get current server API group list: {e}");
-                let place = go::klog::header('E', "memcache.go:265");
-                eprintln!("{place} \"Unhandled Error\" err={}", quote(&why));
+                let why = e.to_string();
+                let place = go::klog::header('E', "memcache.go:381");
+                eprintln!(
+                    "{place} \"Couldn't get current server API group list\" err={}",
+                    quote(&why)
+                );
                 last = Err(e);
             }
         }

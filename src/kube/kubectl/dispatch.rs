@@ -7,7 +7,7 @@ use crate::command::{Action, Command, help};
 use crate::cx::{Cx, put};
 use crate::error::{Error, Outcome, fail};
 use crate::flags::{Flags, usage};
-use crate::verbs::{KUBECTL, worse};
+use crate::verbs::{KUBECTL, kuberc, plugin, worse};
 use go::cobra;
 use go::pflag::FlagSet;
 
@@ -32,7 +32,14 @@ pub async fn run(mut words: Vec<String>) -> Outcome {
         }
         words.push("--help".to_owned());
     }
-    let (command, flags) = parse(&words)?;
+    let preferences = kuberc::expand(&mut words)?;
+    match KUBECTL.find(&words).0.path {
+        "" => plugin::exec(&words, 1)?,
+        "create" => plugin::exec(&words, 2)?,
+        _ => {}
+    }
+    let (command, mut flags) = parse(&words)?;
+    kuberc::apply_defaults(&preferences, &mut flags)?;
     for notice in flags.deprecation_notices() {
         eprintln!("{notice}");
     }
@@ -45,7 +52,11 @@ pub async fn run(mut words: Vec<String>) -> Outcome {
         Action::Run(run) => run(&cx).await,
         Action::Local(run) => run(&cx),
         Action::Group | Action::Unsupported(_) => without_subcommand(command, cx.args()),
+    }?;
+    if cx.bool("warnings-as-errors") {
+        crate::client::deny_warnings()?;
     }
+    Ok(())
 }
 
 fn parse(words: &[String]) -> Outcome<(&'static Command, FlagSet)> {
@@ -80,7 +91,20 @@ fn unknown_command(first_word: &str, name: &str) -> Error {
         ));
     }
     let names: Vec<&str> = KUBECTL.children.iter().map(|child| child.name()).collect();
-    Error::Message(cobra::unknown_command(name.as_bytes(), "kubectl", &names))
+    let message = cobra::unknown_command(name.as_bytes(), "kubectl", &names);
+    let synonym = match name {
+        "list" | "ls" => "get",
+        "rm" | "remove" => "delete",
+        "inspect" => "describe",
+        "stats" => "top",
+        _ => return Error::Message(message),
+    };
+    let similar = names.iter().map(|name| (name, format!("\t{name}\n")));
+    let similar: String = similar
+        .filter_map(|(name, line)| (*name == synonym || message.contains(&line)).then_some(line))
+        .collect();
+    let first_line = message.lines().next().unwrap_or_default();
+    Error::Message(format!("{first_line}\n\nDid you mean this?\n{similar}"))
 }
 
 /// Runs a group. Google's groups differ in where they print their help and how they exit.

@@ -1,6 +1,6 @@
 //! Errors, and how kubectl prints them.
 //!
-//! Reference: `kubectl/pkg/cmd/util/helpers.go` (`checkErr`) of Kubernetes 1.32.
+//! Reference: `kubectl/pkg/cmd/util/helpers.go` (`checkErr`) of Kubernetes 1.37.
 
 use go::quote;
 use kube_api::object::{list, text};

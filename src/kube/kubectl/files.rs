@@ -56,9 +56,12 @@ pub fn load_kubeconfig(flags: &Flags, may_be_made: bool) -> Outcome<Kubeconfig> 
             }
         };
         let mut value = kubeconfig::parse(&path.to_string_lossy(), &text)?;
-        if let Some(directory) = std::path::absolute(path)
-            .ok()
-            .and_then(|p| p.parent().map(Path::to_owned))
+        // `config view` shows paths as they are written, unless it has to read the files.
+        let is_verbatim = flags.has("flatten") && !flags.bool("flatten");
+        if !is_verbatim
+            && let Some(directory) = std::path::absolute(path)
+                .ok()
+                .and_then(|p| p.parent().map(Path::to_owned))
         {
             kubeconfig::anchor_files(&mut value, &directory);
         }

@@ -1,6 +1,6 @@
 //! The built-in `kubectl`, with one file per verb.
 //!
-//! Output, error messages and exit statuses match kubectl 1.32.3's. Unsupported features fail with
+//! Output, error messages and exit statuses match kubectl 1.37's. Unsupported features fail with
 //! an explicit error.
 
 #![forbid(unsafe_code)]

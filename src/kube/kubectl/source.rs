@@ -1,6 +1,6 @@
 //! Selects the objects that a command operates on: files, `TYPE NAME…`, `TYPE/NAME…`, selectors.
 //!
-//! Reference: `cli-runtime/pkg/resource/builder.go` of Kubernetes 1.32.
+//! Reference: `cli-runtime/pkg/resource/builder.go` of Kubernetes 1.37.
 
 use crate::cx::Cx;
 use crate::discovery;
@@ -62,9 +62,7 @@ pub async fn from_files(cx: &Cx) -> Outcome<Vec<Item>> {
     let names = cx.flags.list("filename");
     let mut items = Vec::new();
     let local = cx.flags.has("local") && cx.bool("local");
-    let validates = matches!(cx.command, "apply" | "create" | "replace")
-        && !matches!(cx.text("validate"), "false" | "ignore")
-        && !(cx.command == "replace" && cx.bool("force"));
+    let validates = validates(cx)?;
     for (at, manifest) in files::read_manifests(&names, cx.bool("recursive"))?
         .into_iter()
         .enumerate()
@@ -93,10 +91,34 @@ pub async fn from_files(cx: &Cx) -> Outcome<Vec<Item>> {
             expand(cx, document, &manifest.name, &mut items).await?;
         }
     }
+    // The selector of `expose` is the new Service's.
+    if cx.command != "expose" {
+        let selector = kube_api::selector::LabelSelector::parse(cx.text("selector"))
+            .map_err(|e| Error::Message(e.to_string()))?;
+        items.retain(|item| selector.matches(&item.object["metadata"]["labels"]));
+    }
     Ok(items)
 }
 
+/// Whether the command validates manifests.
+fn validates(cx: &Cx) -> Outcome<bool> {
+    match cx.text("validate") {
+        "" | "false" | "ignore" => Ok(false),
+        "true" | "strict" | "warn" => Ok(matches!(cx.command, "apply" | "create")
+            || cx.command == "replace" && !cx.bool("force")),
+        other => fail(format!(
+            "invalid - validate option {other:?}; must be one of: strict (or true), warn, ignore (or false)"
+        )),
+    }
+}
+
 async fn expand(cx: &Cx, document: Value, source: &str, items: &mut Vec<Item>) -> Outcome {
+    // The items of a typed list, such as a PodList, need not repeat their type.
+    let item_kind = text(&document, "kind")
+        .strip_suffix("List")
+        .unwrap_or_default()
+        .to_owned();
+    let api_version = document["apiVersion"].clone();
     let objects = match document {
         Value::Object(mut map)
             if map.get("items").is_some_and(Value::is_array)
@@ -112,11 +134,21 @@ async fn expand(cx: &Cx, document: Value, source: &str, items: &mut Vec<Item>) -
         }
         other => vec![other],
     };
-    for object in objects {
+    for mut object in objects {
+        if !item_kind.is_empty() && object.is_object() && object.get("kind").is_none() {
+            object["kind"] = item_kind.as_str().into();
+            object["apiVersion"] = api_version.clone();
+        }
         let missing: Vec<&str> = ["apiVersion", "kind"]
             .into_iter()
             .filter(|field| text(&object, field).is_empty())
             .collect();
+        if missing.contains(&"kind") && !validates(cx)? {
+            return fail(format!(
+                "unable to decode {}: Object 'Kind' is missing in '{object}'",
+                quote(source)
+            ));
+        }
         if !missing.is_empty() {
             let missing: Vec<String> = missing
                 .iter()
@@ -394,10 +426,9 @@ pub async fn resolve(cx: &Cx, args: &[String], wanted: Wanted) -> Outcome<(Vec<I
     let mut errors = Vec::new();
     if from_file {
         if !args.is_empty() {
-            return fail(format!(
-                "when paths, URLs, or stdin is provided as resource input, you may not specify resource arguments as well: [{}]",
-                args.join(" ")
-            ));
+            return fail(
+                "when paths, URLs, or stdin is provided as input, you may not specify resource arguments as well",
+            );
         }
         items = from_files(cx).await?;
     } else {
@@ -405,10 +436,10 @@ pub async fn resolve(cx: &Cx, args: &[String], wanted: Wanted) -> Outcome<(Vec<I
             Selection::Named(named) if named.is_empty() => {
                 return fail(NOTHING_NAMED);
             }
-            Selection::Named(_) if selector => {
+            Selection::Named(_) if selector != all => {
                 return fail("name cannot be provided when a selector is specified");
             }
-            Selection::Named(_) if all => {
+            _ if all && selector => {
                 return fail("setting 'all' parameter but found a non empty selector. ");
             }
             Selection::Named(_) if everywhere => {

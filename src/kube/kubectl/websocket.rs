@@ -56,7 +56,13 @@ pub async fn connect(client: &Client, path: &str, protocols: &[&str]) -> Outcome
         ("sec-websocket-key", key.as_str()),
         ("sec-websocket-protocol", wanted.as_str()),
     ];
-    let (head, stream) = client.upgrade(path, &headers).await?;
+    let (head, stream) = client
+        .upgrade(path, &headers)
+        .await
+        .map_err(|error| match error {
+            Error::Status(_) => Error::Message(format!("unable to upgrade connection: {error}")),
+            other => other,
+        })?;
     let protocol = head
         .get("sec-websocket-protocol")
         .and_then(|v| v.to_str().ok())

@@ -1,11 +1,11 @@
 //! Filters and scores nodes for a Pod, without IO. Source of the messages:
-//! `pkg/scheduler/framework/plugins` (1.32).
+//! `pkg/scheduler/framework/plugins` (1.37).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kube_api::object::{self, at, flag, int, list, text};
-use kube_api::placement::{affinity_matches, term_matches, tolerates, untolerated};
+use kube_api::placement::{self, affinity_matches, term_matches, tolerates, untolerated};
 use kube_api::pod_resources::{self, Amounts, requests};
 use kube_api::quantity::Quantity;
 use kube_api::selector::LabelSelector;
@@ -51,19 +51,6 @@ fn lacking(pod: &Value, node: &Value, placed: &[(Arc<Value>, String)]) -> Vec<St
         }
     }
     reasons
-}
-
-fn host_ports(pod: &Value) -> Vec<(i64, String)> {
-    list(pod, "spec.containers")
-        .iter()
-        .flat_map(|c| list(c, "ports"))
-        .filter_map(|p| {
-            Some((
-                int(p, "hostPort").filter(|n| *n > 0)?,
-                text(p, "protocol").to_string(),
-            ))
-        })
-        .collect()
 }
 
 /// Required anti-affinity and affinity between Pods.
@@ -136,30 +123,24 @@ fn refuse(
     {
         return one("node(s) were unschedulable".to_string());
     }
-    if let Some(taint) = untolerated(pod, node, &["NoSchedule", "NoExecute"]) {
-        return one(format!(
-            "node(s) had untolerated taint {{{}: {}}}",
-            text(taint, "key"),
-            text(taint, "value")
-        ));
+    if untolerated(pod, node, &["NoSchedule", "NoExecute"]).is_some() {
+        return one("node(s) had untolerated taint(s)".to_string());
     }
     if !affinity_matches(pod, node) {
-        return one("node(s) didn't match Pod's node affinity/selector".to_string());
+        return one(placement::AFFINITY_MISMATCH.to_string());
     }
-    let ports = host_ports(pod);
     let clash = placed
         .iter()
         .filter(|(_, on)| on == object::name(node))
-        .any(|(other, _)| host_ports(other).iter().any(|p| ports.contains(p)));
+        .any(|(other, _)| placement::ports_conflict(pod, other));
     if clash {
-        return Some((
-            vec!["node(s) didn't have free ports for the requested pod ports".to_string()],
-            true,
-        ));
+        return Some((vec![placement::PORT_CONFLICT.to_string()], true));
     }
     let lacking = lacking(pod, node, placed);
     if !lacking.is_empty() {
-        return Some((lacking, true));
+        let fits_alone =
+            (requests(pod).iter()).all(|(name, amount)| *amount <= allocatable(node, name));
+        return Some((lacking, fits_alone));
     }
     pod_affinity(pod, node, nodes, placed).map(|why| (vec![why.to_string()], why.contains("anti")))
 }
@@ -279,12 +260,12 @@ mod tests {
         let pod = json!({"spec": {"nodeSelector": {"disk": "ssd"}}});
         assert_eq!(
             choose(&pod, &nodes, &[]),
-            Err("0/2 nodes are available: 1 node(s) didn't match Pod's node affinity/selector, 1 node(s) had untolerated taint {node-role.kubernetes.io/control-plane: }. preemption: 0/2 nodes are available: 2 Preemption is not helpful for scheduling.".to_string())
+            Err("0/2 nodes are available: 1 node(s) didn't match Pod's node affinity/selector, 1 node(s) had untolerated taint(s). preemption: 0/2 nodes are available: 2 Preemption is not helpful for scheduling.".to_string())
         );
         let big = json!({"spec": {"containers": [{"resources": {"requests": {"cpu": "4"}}}]}});
         assert_eq!(
             choose(&big, &nodes, &[]),
-            Err("0/2 nodes are available: 1 Insufficient cpu, 1 node(s) had untolerated taint {node-role.kubernetes.io/control-plane: }. preemption: 0/2 nodes are available: 1 No preemption victims found for incoming pod, 1 Preemption is not helpful for scheduling.".to_string())
+            Err("0/2 nodes are available: 1 Insufficient cpu, 1 node(s) had untolerated taint(s). preemption: 0/2 nodes are available: 2 Preemption is not helpful for scheduling.".to_string())
         );
         assert_eq!(choose(&json!({}), &nodes, &[]), Ok("b".to_string()));
     }

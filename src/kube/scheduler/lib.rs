@@ -40,7 +40,7 @@ const FLAGS: Table = Table {
         ),
         (
             "feature-gates",
-            Kind::Accepted("feature gates are fixed at the 1.32 defaults"),
+            Kind::Accepted("the gates are checked, but keep their defaults"),
         ),
         ("kubeconfig", Kind::Value),
         ("leader-elect", Kind::Switch),
@@ -70,7 +70,7 @@ pub fn run(args: Vec<OsString>) -> ExitCode {
 }
 
 async fn schedule(flags: Flags) -> std::result::Result<(), String> {
-    let path = flags.get("kubeconfig").ok_or("--kubeconfig is required")?;
+    let path = component::kubeconfig(&flags)?;
     let client = Client::from_kubeconfig(Path::new(path), "kube-scheduler")?;
     component::health::serve(&flags, 10259).await?;
     if flags.switch("leader-elect", true) {

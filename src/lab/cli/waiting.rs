@@ -36,12 +36,16 @@ pub fn await_cluster(fabric: &Fabric, scene: &Scene, lab: &Lab) -> Result<(), Er
     };
     let apis: Vec<String> = control_planes.iter().map(Ipv4Addr::to_string).collect();
     let nodes = cluster.control_planes + cluster.workers;
-    let uploads = provision::uploads(&control_planes, &external);
+    let uploads = provision::uploads(cluster.kubernetes.0, &control_planes, &external);
     let bootstrap = Exec {
         env: vec![
             ("NODES".into(), nodes.to_string()),
             ("APIS".into(), apis.join(" ")),
             ("UPLOADS".into(), uploads),
+            (
+                "CONTROL_PLANES".into(),
+                cluster.control_plane_names().join(" "),
+            ),
         ],
         ..Exec::bash(provision::BOOTSTRAP)
     };

@@ -1,5 +1,6 @@
 //! `[cluster]`: the machines of a lab and their names.
 
+use kube_api::version::{RELEASES, Version};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -17,6 +18,42 @@ pub enum Spare {
     Prepared,
     /// Nothing related to etcd.
     Bare,
+}
+
+/// A Kubernetes release such as `"1.37"`, which stands for its newest patch release.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub struct Kubernetes(pub Version);
+
+impl TryFrom<String> for Kubernetes {
+    type Error = String;
+
+    fn try_from(name: String) -> Result<Self, String> {
+        let release = RELEASES.iter().find(|release| release.to_string() == name);
+        release
+            .map(|release| Self(release.latest()))
+            .ok_or_else(|| format!("unknown Kubernetes release {name:?}"))
+    }
+}
+
+impl From<Kubernetes> for String {
+    fn from(kubernetes: Kubernetes) -> Self {
+        kubernetes.0.release.to_string()
+    }
+}
+
+impl JsonSchema for Kubernetes {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
+        "Kubernetes".into()
+    }
+
+    fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+        let choices = RELEASES.each_ref().map(|release| {
+            let description = format!("Kubernetes {}.", release.latest());
+            serde_json::json!({"type": "string", "const": release.to_string(), "description": description})
+        });
+        schemars::json_schema!({ "oneOf": choices })
+    }
 }
 
 /// The machines of the lab.
@@ -38,8 +75,12 @@ pub struct Cluster {
     /// What is installed on the spare machines.
     #[schemars(extend("x-rule" = "lab::cluster"))]
     pub spare_kind: Spare,
+    /// The Kubernetes release of all nodes.
+    pub kubernetes: Kubernetes,
     /// Whether the lab requires users other than root. If the host can't map any, it won't start.
     pub users: bool,
+    /// Whether to turn off the API servers' compaction of etcd, for checks that read old revisions.
+    pub keep_history: bool,
 }
 
 impl Default for Cluster {
@@ -50,7 +91,9 @@ impl Default for Cluster {
             etcd: 0,
             spare: 0,
             spare_kind: Spare::default(),
+            kubernetes: Kubernetes::default(),
             users: false,
+            keep_history: false,
         }
     }
 }
@@ -120,6 +163,20 @@ impl Cluster {
                 "lab::no-api",
                 &message,
                 "expected a control plane in [cluster]",
+            );
+        }
+    }
+
+    /// Reports a check that reads old revisions in a cluster that compacts them.
+    pub fn require_history(self, table: &Table<'_>, key: &str) {
+        self.require_kubernetes(table, key);
+        if self.control_planes > 0 && !self.keep_history {
+            let message = format!("`{key}` reads old revisions, which the API server compacts");
+            table.error(
+                key,
+                "lab::cluster",
+                &message,
+                "expected `keep_history = true` in [cluster]",
             );
         }
     }

@@ -30,6 +30,8 @@ pub struct Lab {
     /// The CKA competencies it covers, as `domain/topic`.
     pub competencies: Vec<String>,
     pub cluster: Cluster,
+    /// The release line of etcd's programs on all nodes.
+    pub etcd: etcd_line::Line,
     /// The seed that `vars` were drawn from.
     pub seed: u64,
     /// The values of all variables in this run.

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, path::Path};
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use crate::{
@@ -64,6 +64,33 @@ struct Head {
     /// The CKA competencies that the lab covers, as `domain/topic`.
     #[serde(default)]
     competencies: Vec<String>,
+    /// The release line of etcd, etcdctl and etcdutl on all nodes.
+    #[serde(default)]
+    etcd: EtcdLine,
+}
+
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+enum EtcdLine {
+    /// etcdctl can still inspect and restore snapshots.
+    #[default]
+    #[serde(rename = "3.5")]
+    V3_5,
+    /// The step between 3.5 and 3.7 in an upgrade.
+    #[serde(rename = "3.6")]
+    V3_6,
+    /// What kubeadm 1.37 installs.
+    #[serde(rename = "3.7")]
+    V3_7,
+}
+
+impl From<EtcdLine> for etcd_line::Line {
+    fn from(line: EtcdLine) -> Self {
+        match line {
+            EtcdLine::V3_5 => Self::V3_5,
+            EtcdLine::V3_6 => Self::V3_6,
+            EtcdLine::V3_7 => Self::V3_7,
+        }
+    }
 }
 
 /// What the format needs to know about a probe.
@@ -156,6 +183,7 @@ impl Format {
             minutes: file.lab.minutes,
             competencies: file.lab.competencies,
             cluster: file.cluster,
+            etcd: file.lab.etcd.into(),
             seed,
             vars,
             given: given.clone(),

@@ -212,7 +212,8 @@ fn mistakes_are_named_and_pointed_at() {
         ),
         (
             "object = \"deploy/{{ app }}\"",
-            "restore_order = \"/a\"\nbefore = \"/b\"\nnodes = [\"controlplane\", \"etcd1\"]",
+            "restore_order = \"/a\"\nbefore = \"/b\"\nnodes = [\"controlplane\", \"etcd1\"]\n\
+             [cluster]\nkeep_history = true",
             "lab::unknown-node",
             "[\"controlplane\", \"etcd1\"]",
         ),
@@ -509,7 +510,8 @@ fn errors_neither_hide_nor_cause_others() {
             "{ members = 99999999999999999999 }",
             "out-of-range 99999999999999999999",
         ),
-        ("{ history = '', order = [] }", "path ''"),
+        ("{ history = '', order = [] }", "cluster ''; path ''"),
+        ("{ history = '/a', order = [] }", "cluster '/a'"),
         ("{ file = '', exists = false }", "path ''"),
         ("{ history = [], order = [{}] }", "path []; event {}"),
     ] {

@@ -258,7 +258,13 @@ fn unpack(root: &Path) -> Result<(), Failure> {
             }
             _ => {}
         }
-        symlink(program(name), &path).map_err(at(&path))?;
+        let installed = match crate::launcher(name, etcd_line::Line::V3_5) {
+            Some(script) => fs::write(&path, script).and_then(|()| {
+                fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o755))
+            }),
+            None => symlink(program(name), &path),
+        };
+        installed.map_err(at(&path))?;
         list += &format!("/usr/bin/{name}\n");
     }
     let status = root.join(STATUS);

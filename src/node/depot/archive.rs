@@ -6,13 +6,13 @@ use flate2::{Compression, GzBuilder};
 use sha2::{Digest, Sha256};
 use tar::{EntryType, Header};
 
-use crate::program;
+use crate::{launcher, program};
 
 /// A fixed modification time (2024-09-10, the release of v3.5.16) keeps checksums reproducible.
 const MODIFIED: u64 = 1_725_926_400;
 
-/// Builds an archive such as `etcd-v3.5.16-linux-amd64.tar.gz`. Its programs are symlinks to the
-/// binaries that every node has, because copies would take many megabytes each.
+/// Builds an archive such as `etcd-v3.5.16-linux-amd64.tar.gz`. Its programs are links or scripts
+/// that run the binary of the node, because copies would take many megabytes each.
 pub fn release(name: &str, programs: &[&str]) -> Vec<u8> {
     let mut tar = tar::Builder::new(Vec::new());
     let readme = format!(
@@ -28,11 +28,22 @@ pub fn release(name: &str, programs: &[&str]) -> Vec<u8> {
         0o755,
         b"",
     );
+    // 3.4 gets the programs of 3.5.
+    let line = etcd_line::Line::of(name.trim_start_matches("etcd-")).unwrap_or_default();
     for program_name in programs {
         written = written.and_then(|()| {
             let mut header = header(EntryType::Symlink, 0o777, 0);
             let path = format!("{name}/{program_name}");
-            tar.append_link(&mut header, path, program(program_name))
+            match launcher(program_name, line) {
+                Some(script) => add(
+                    &mut tar,
+                    EntryType::Regular,
+                    &path,
+                    0o755,
+                    script.as_bytes(),
+                ),
+                None => tar.append_link(&mut header, path, program(program_name)),
+            }
         });
     }
     let path = format!("{name}/README.md");

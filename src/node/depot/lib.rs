@@ -63,6 +63,17 @@ fn program(name: &str) -> PathBuf {
     }
 }
 
+/// A script that runs one of etcd's programs as `line`; `None` if a link to [`program`] does that.
+fn launcher(name: &str, line: etcd_line::Line) -> Option<String> {
+    (line != etcd_line::Line::installed()).then(|| {
+        let (variable, line, program) = (etcd_line::VARIABLE, line.name(), program(name));
+        format!(
+            "#!/bin/bash\n{variable}={line} exec -a {name} {} \"$@\"\n",
+            program.display()
+        )
+    })
+}
+
 /// Executes the host's tool of that name. Returns an exit status only if that fails.
 fn become_the_hosts(name: &str, words: &[String]) -> u8 {
     for dir in ["/usr/bin", "/bin"] {

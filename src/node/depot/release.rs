@@ -3,9 +3,11 @@
 use crate::archive;
 
 /// Each minor release that is served, its latest patch, and its programs. `etcdutl` is new in 3.5.
-const MINORS: [(u32, u32, &[&str]); 2] = [
+const MINORS: [(u32, u32, &[&str]); 4] = [
     (4, 34, &["etcd", "etcdctl"]),
     (5, 16, &["etcd", "etcdctl", "etcdutl"]),
+    (6, 17, &["etcd", "etcdctl", "etcdutl"]),
+    (7, 4, &["etcd", "etcdctl", "etcdutl"]),
 ];
 
 /// Where etcd publishes its releases (etcd-io/etcd, "Installation"). The first answers with a

@@ -64,7 +64,6 @@ Flags:
       --hostname-override string           The node's name, if it differs from the hostname
       --kubeconfig string                  How to reach the API server (kubeadm: /etc/kubernetes/kubelet.conf)
       --node-ip string                     The node's address
-      --pod-infra-container-image string   Ignored: Pods have no pause container
   -v, --v int                              Ignored: log verbosity
       --version                            Print version information and quit
 ";
@@ -75,7 +74,7 @@ Flags:
 /// The real kubelet's message for an invalid flag or an argument.
 pub fn flags(args: &[String]) -> Result<Flags, String> {
     let flags = FLAGS
-        .parse(args)
+        .parse(component::version().release, args)
         .map_err(|error| format!("failed to parse kubelet flag: {error}"))?;
     match flags.args().first() {
         Some(word) => Err(format!("unknown command {word}")),
@@ -92,6 +91,16 @@ fn file_check(flags: &Flags, config: &Value) -> Duration {
         Ok(nanos @ 1..) => Duration::from_nanos(nanos.unsigned_abs()),
         _ => Duration::from_secs(20),
     }
+}
+
+fn set_feature_gates(flags: &Flags, config: &Value) -> Result<(), String> {
+    let gates = object::map(config, "featureGates").into_iter().flatten();
+    let gates = gates
+        .map(|(name, value)| (name.clone(), *value == true))
+        .collect();
+    component::set_feature_gates(gates, flags).map_err(|why| {
+        format!("failed to set feature gates from initial flags-based config: {why}")
+    })
 }
 
 /// The fields of the file that hold durations.
@@ -198,6 +207,7 @@ impl Config {
                 )
             })?,
         };
+        set_feature_gates(flags, &config)?;
         // The older flag overrides the file.
         let endpoint = flags
             .given("container-runtime-endpoint")

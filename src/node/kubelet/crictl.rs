@@ -18,9 +18,6 @@ use crate::paths::{SOCKET, check_socket};
 use args::{Args, Flag};
 use view::View;
 
-/// The crictl version whose flags and tables we reproduce.
-const VERSION: &str = "v1.32.0";
-
 /// An error message, printed after `FATA[0000] `.
 type Fatal = String;
 
@@ -175,7 +172,10 @@ fn run(words: Vec<String>) -> Result<ExitCode, Fatal> {
     let mut words = global.rest.clone().into_iter();
     let command = words.next().unwrap_or_default();
     if global.has("version") {
-        return print(&format!("crictl version {VERSION}\n"));
+        return print(&format!(
+            "crictl version v{}.0\n",
+            component::version().release
+        ));
     }
     if global.has("help") || matches!(command.as_str(), "" | "help" | "h") {
         return print(HELP);

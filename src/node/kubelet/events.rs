@@ -37,9 +37,11 @@ impl Recorder {
             "apiVersion": "v1",
             "kind": about["kind"].as_str().unwrap_or("Pod"),
             "name": object::name(about),
-            "namespace": namespace,
             "uid": object::uid(about),
         });
+        if !object::namespace(about).is_empty() {
+            involved["namespace"] = json!(namespace);
+        }
         if !container.is_empty() {
             involved["fieldPath"] = json!(format!("spec.containers{{{container}}}"));
         }

@@ -11,7 +11,6 @@ use std::{ffi::OsString, process::ExitCode};
 
 use serde_json::{Value, json};
 
-use crate::node::KUBELET_VERSION as VERSION;
 use line::Line;
 
 /// All commands of the real kubeadm.
@@ -41,7 +40,7 @@ pub fn run_kubeadm(args: Vec<OsString>) -> ExitCode {
             ExitCode::SUCCESS
         }
         Err(error) => {
-            eprintln!("{error}");
+            eprintln!("error: {error}");
             eprintln!("To see the stack trace of this error execute with --v=5 or higher");
             ExitCode::FAILURE
         }
@@ -115,46 +114,24 @@ fn structured(output: &str, value: &Value) -> Result<String, String> {
 }
 
 fn version(output: &str) -> Result<String, String> {
-    let minor = VERSION.split('.').nth(1).unwrap_or_default();
-    let info = [
-        ("major", "1"),
-        ("minor", minor),
-        ("gitVersion", VERSION),
-        ("gitCommit", "59526cd4867447956156ae3a602fcbac10a2c335"),
-        ("gitTreeState", "clean"),
-        ("buildDate", "2025-04-22T16:02:27Z"),
-        ("goVersion", "go1.23.6"),
-        ("compiler", "gc"),
-        ("platform", "linux/amd64"),
-    ];
-    let object: Value = info
-        .iter()
-        .map(|(key, value)| ((*key).to_owned(), json!(value)))
-        .collect::<serde_json::Map<_, _>>()
-        .into();
+    let version = component::version();
+    let info = version.info();
     match output {
-        "short" => Ok(format!("{VERSION}\n")),
-        "" => {
-            let fields: Vec<String> = info
-                .iter()
-                .map(|(key, value)| {
-                    let mut name = (*key).to_owned();
-                    name[..1].make_ascii_uppercase();
-                    format!("{name}:{value:?}")
-                })
-                .collect();
-            Ok(format!(
-                "kubeadm version: &version.Info{{{}}}\n",
-                fields.join(", ")
-            ))
-        }
-        other => structured(other, &json!({ "clientVersion": object })),
+        "short" => Ok(format!("{version}\n")),
+        "" => Ok(format!("kubeadm version: &{}\n", info.go_syntax())),
+        "json" => Ok(format!(
+            "{{\n  \"clientVersion\": {}\n}}\n",
+            info.json("  ")
+        )),
+        other => structured(other, &json!({ "clientVersion": info.to_value() })),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    const VERSION: &str = "v1.37.2";
 
     fn run(words: &str) -> Result<String, String> {
         let words: Vec<String> = words.split_whitespace().map(str::to_owned).collect();
@@ -169,7 +146,7 @@ mod tests {
             format!("{VERSION}\n")
         );
         let text = run("version").unwrap();
-        assert!(text.starts_with("kubeadm version: &version.Info{Major:\"1\", Minor:\"32\", "));
+        assert!(text.starts_with("kubeadm version: &version.Info{Major:\"1\", Minor:\"37\", "));
         let json: Value = serde_json::from_str(&run("version -ojson").unwrap()).unwrap();
         assert_eq!(json["clientVersion"]["gitVersion"], VERSION);
     }
@@ -201,9 +178,9 @@ mod tests {
         );
         assert!(run("certs -h").unwrap().contains("check-expiration"));
         assert!(run("").unwrap().contains("kubeadm [command]"));
-        let images = run("config images list --kubernetes-version=v1.32.1 -o json").unwrap();
-        assert!(images.contains("kube-scheduler:v1.32.1\""), "{images}");
-        let images = run("config images list --kubernetes-version v1.32.2").unwrap();
-        assert!(images.contains("kube-scheduler:v1.32.2\n"), "{images}");
+        let images = run("config images list --kubernetes-version=v1.37.1 -o json").unwrap();
+        assert!(images.contains("kube-scheduler:v1.37.1\""), "{images}");
+        let images = run("config images list --kubernetes-version v1.37.2").unwrap();
+        assert!(images.contains("kube-scheduler:v1.37.2\n"), "{images}");
     }
 }

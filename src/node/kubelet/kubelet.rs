@@ -1,6 +1,10 @@
 //! The sync loop: reconciles the Pods from manifests and from the API with those running here.
 
+mod admission;
 mod mirror;
+mod questions;
+
+pub use questions::Question;
 
 use std::{
     collections::{HashMap, HashSet},
@@ -11,7 +15,7 @@ use kube_api::object;
 use kube_api::resources;
 use kube_client::Client;
 use serde_json::Value;
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{mpsc, watch};
 
 use crate::{
     config::Config,
@@ -59,22 +63,6 @@ impl Running {
     }
 }
 
-/// A request from the kubelet's server or from `crictl`.
-pub enum Question {
-    /// Every Pod with its status.
-    Pods(oneshot::Sender<Vec<(Value, Vec<ContainerState>)>>),
-    /// Stop one container; the restart policy then applies.
-    StopContainer {
-        uid: String,
-        name: String,
-        grace: u64,
-    },
-    /// Stop all containers of a Pod and recreate its sandbox.
-    StopPod { uid: String },
-    /// Remove an exited container.
-    Forget { uid: String, id: String },
-}
-
 /// The loop's state.
 pub struct Kubelet {
     config: Config,
@@ -91,6 +79,8 @@ pub struct Kubelet {
     mirrors: HashMap<String, Value>,
     /// Mirror Pods that are being created.
     making: HashSet<String>,
+    /// The UIDs of the API's Pods that were not admitted.
+    rejected: HashSet<String>,
     /// Whether the first Pod list has arrived from the API.
     listed: bool,
     /// Whether the manifests have been read at least once.
@@ -131,6 +121,7 @@ impl Kubelet {
             pending: Vec::new(),
             mirrors: HashMap::new(),
             making: HashSet::new(),
+            rejected: HashSet::new(),
             listed: false,
             read: false,
             next_ip: 2,
@@ -143,7 +134,10 @@ impl Kubelet {
         loop {
             tokio::select! {
                 Some(pods) = sources.files.recv() => self.set_static(pods),
-                Some(change) = sources.changes.recv() => self.change(change),
+                Some(change) = sources.changes.recv() => {
+                    self.check_affinity(&change).await;
+                    self.change(change);
+                }
                 Some(told) = sources.told.recv() => self.told(told),
                 Some(question) = sources.questions.recv() => self.answer(question),
                 Ok(()) = self.node.changed() => self.make_mirrors(),
@@ -151,38 +145,6 @@ impl Kubelet {
                     self.ledger.clear_gone(jiff::Timestamp::now().as_second());
                 }
             }
-        }
-    }
-
-    fn answer(&mut self, question: Question) {
-        let order = |one: &Running, order: Order| drop(one.orders.send(order));
-        match question {
-            Question::Pods(answer) => {
-                let with_status = |one: &Running| {
-                    let mut pod = one.pod.clone();
-                    pod["status"] = one.status.clone();
-                    (pod, one.states.clone())
-                };
-                let _ = answer.send(self.running.values().map(with_status).collect());
-            }
-            Question::StopContainer { uid, name, grace } => {
-                if let Some(one) = self.running.get(&uid) {
-                    order(one, Order::StopContainer { name, grace });
-                }
-            }
-            Question::StopPod { uid } => {
-                let Some(one) = self.running.get_mut(&uid) else {
-                    return;
-                };
-                one.sandbox = new_sandbox(&uid, one.sandbox.attempt + 1);
-                order(one, Order::Remake);
-                let record = one.record();
-                self.ledger.note(&uid, record);
-            }
-            Question::Forget { uid, id } => match self.running.get(&uid) {
-                Some(one) => order(one, Order::Forget { id }),
-                None => drop(self.ledger.remove_gone(&id)),
-            },
         }
     }
 
@@ -226,6 +188,9 @@ impl Kubelet {
     }
 
     fn start(&mut self, pod: Value, is_static: bool) {
+        if !self.admit(&pod, is_static) {
+            return;
+        }
         let uid = object::uid(&pod).to_owned();
         let left = self.ledger.adopt(&uid).unwrap_or_default();
         let host_network = object::flag(&pod, "spec.hostNetwork");
@@ -377,8 +342,8 @@ impl Kubelet {
             .position(|pod| object::key(pod) == name)
             .map(|at| self.pending.remove(at));
         match next {
-            Some(successor) => self.start(successor, true),
-            None => {
+            Some(successor) if self.admit(&successor, true) => self.start(successor, true),
+            _ => {
                 if let Some(mirror) = self.mirrors.get(&name) {
                     self.delete(mirror, object::uid(mirror));
                 }
@@ -391,6 +356,7 @@ impl Kubelet {
         match change {
             Change::Listed(pods) => {
                 self.mirrors.clear();
+                self.rejected.clear();
                 let listed: HashSet<&str> = pods.iter().map(object::uid).collect();
                 let gone: Vec<String> = self
                     .running
@@ -434,6 +400,7 @@ impl Kubelet {
 
     /// Stops a Pod that no longer exists in the API.
     fn vanished(&mut self, uid: &str) {
+        self.rejected.remove(uid);
         if let Some(one) = self.running.get_mut(uid) {
             one.gone = true;
             one.back = false;

@@ -63,7 +63,7 @@ pub fn run_kubelet(args: Vec<OsString>) -> ExitCode {
         return ExitCode::SUCCESS;
     }
     if is_set("version") {
-        println!("Kubernetes {}", node::KUBELET_VERSION);
+        println!("Kubernetes {}", component::version());
         return ExitCode::SUCCESS;
     }
     let hostname = nix::unistd::gethostname().unwrap_or_default();
@@ -123,7 +123,12 @@ async fn run(config: Config) -> ExitCode {
     }
     tokio::spawn(pods::watch(client.clone(), config.node.clone(), changes));
     tokio::spawn(status::run(client.clone(), statuses_rx));
-    tokio::spawn(node::run(client.clone(), config.clone(), known));
+    tokio::spawn(node::run(
+        client.clone(),
+        config.clone(),
+        known,
+        shared.recorder.clone(),
+    ));
     tokio::spawn(cri::run(questions.clone()));
     tokio::spawn(server::run(config.clone(), questions));
     go::klog::info_s("Started kubelet", &[]);
@@ -175,6 +180,9 @@ fn access(config: &Config) -> Result<kube_client::Config, String> {
             ),
         });
     }
-    kube_client::Config::from_kubeconfig(&config.kubeconfig, "kubelet/v1.32.4 (linux/amd64)")
-        .map_err(|error| format!("failed to run Kubelet: invalid kubeconfig: {error}"))
+    kube_client::Config::from_kubeconfig(
+        &config.kubeconfig,
+        &component::version().user_agent("kubelet"),
+    )
+    .map_err(|error| format!("failed to run Kubelet: invalid kubeconfig: {error}"))
 }

@@ -8,7 +8,7 @@ use kube_client::Client;
 use serde_json::{Value, json};
 use tokio::sync::watch;
 
-use crate::config::Config;
+use crate::{config::Config, events::Recorder};
 
 /// The fields of the Node object that the kubelet needs.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -21,20 +21,22 @@ pub struct Known {
 
 /// How often the lease is renewed, and the status with it.
 const HEARTBEAT: Duration = Duration::from_secs(10);
-pub const KUBELET_VERSION: &str = "v1.32.4";
-pub const RUNTIME_VERSION: &str = "containerd://1.7.24";
+pub const RUNTIME_VERSION: &str = "containerd://2.2.0";
 
 /// Registers the node, sends heartbeats, and publishes changes to `known`. As with the real
 /// kubelet, a deleted Node isn't registered again until the kubelet restarts.
-pub async fn run(client: Client, config: Config, known: watch::Sender<Known>) {
+pub async fn run(client: Client, config: Config, known: watch::Sender<Known>, recorder: Recorder) {
+    let mut previous = None;
     let mut pause = Duration::from_millis(20);
-    let mut registered = false;
     let mut failures = 0;
     loop {
+        let registered = previous.is_some();
         let outcome = heartbeat(&client, &config, &known, registered).await;
         match outcome {
-            Ok(()) => {
-                (pause, failures, registered) = (Duration::from_millis(20), 0, true);
+            Ok(node) => {
+                record_events(&recorder, previous.as_ref(), &node);
+                previous = Some(node);
+                (pause, failures) = (Duration::from_millis(20), 0);
                 tokio::time::sleep(HEARTBEAT).await;
                 continue;
             }
@@ -65,12 +67,43 @@ pub async fn run(client: Client, config: Config, known: watch::Sender<Known>) {
     }
 }
 
+/// Records the kubelet's start and the changes since the previous heartbeat.
+fn record_events(recorder: &Recorder, previous: Option<&Value>, node: &Value) {
+    let record = |reason: &str, message: &str| recorder.record(node, "", "Normal", reason, message);
+    let status_is = |reason: &str| {
+        record(
+            reason,
+            &format!("Node {} status is now: {reason}", object::name(node)),
+        );
+    };
+    if previous.is_none() {
+        record("Starting", "Starting kubelet.");
+        record(
+            "NodeAllocatableEnforced",
+            "Updated Node Allocatable limit across pods",
+        );
+    }
+    if previous.is_none() || !object::condition_true(node, "Ready") {
+        status_is("NodeHasSufficientMemory");
+        status_is("NodeHasNoDiskPressure");
+        status_is("NodeHasSufficientPID");
+        status_is("NodeReady");
+    }
+    let is_cordoned = |node: &Value| object::flag(node, "spec.unschedulable");
+    match (previous.is_some_and(is_cordoned), is_cordoned(node)) {
+        (false, true) => status_is("NodeNotSchedulable"),
+        (true, false) => status_is("NodeSchedulable"),
+        _ => {}
+    }
+}
+
+/// Returns the Node as it was before the heartbeat.
 async fn heartbeat(
     client: &Client,
     config: &Config,
     known: &watch::Sender<Known>,
     registered: bool,
-) -> Result<(), kube_client::Error> {
+) -> Result<Value, kube_client::Error> {
     let path = resources::NODES.path("", &config.node);
     let node = match client.get_path(&path).await {
         Ok(node) => node,
@@ -97,7 +130,8 @@ async fn heartbeat(
     client
         .patch_path(&format!("{path}/status"), &status)
         .await?;
-    renew_lease(client, config, object::uid(&node)).await
+    renew_lease(client, config, object::uid(&node)).await?;
+    Ok(node)
 }
 
 async fn renew_lease(
@@ -132,32 +166,20 @@ async fn renew_lease(
     }
 }
 
-/// Whether this is a control plane node, judging by its taints and manifests.
-fn is_control_plane(config: &Config) -> bool {
-    !config.taints.is_empty() || config.manifests.join("kube-apiserver.yaml").exists()
-}
-
 fn registration(config: &Config) -> Value {
-    let mut labels = json!({
+    let labels = json!({
         "beta.kubernetes.io/arch": "amd64",
         "beta.kubernetes.io/os": "linux",
         "kubernetes.io/arch": "amd64",
         "kubernetes.io/hostname": config.node,
         "kubernetes.io/os": "linux",
     });
-    if is_control_plane(config) {
-        labels["node-role.kubernetes.io/control-plane"] = json!("");
-        labels["node.kubernetes.io/exclude-from-external-load-balancers"] = json!("");
-    }
     let cidr = crate::pod_network(config.address);
     let mut node = json!({
         "apiVersion": "v1",
         "kind": "Node",
         "metadata": {
             "annotations": {
-                "kubeadm.alpha.kubernetes.io/cri-socket":
-                    "unix:///var/run/containerd/containerd.sock",
-                "node.alpha.kubernetes.io/ttl": "0",
                 "volumes.kubernetes.io/controller-managed-attach-detach": "true",
             },
             "labels": labels,
@@ -186,16 +208,7 @@ fn status(config: &Config, old: &Value) -> Value {
             "reason": reason, "status": status, "type": kind,
         })
     };
-    let cpus = std::thread::available_parallelism().map_or(1, usize::from);
-    let memory = format!("{}Ki", meminfo_kib());
-    let resources = json!({
-        "cpu": cpus.to_string(),
-        "ephemeral-storage": "20145724Ki",
-        "hugepages-1Gi": "0",
-        "hugepages-2Mi": "0",
-        "memory": memory,
-        "pods": "110",
-    });
+    let resources = capacity();
     json!({
         "addresses": [
             { "address": config.address.to_string(), "type": "InternalIP" },
@@ -215,8 +228,8 @@ fn status(config: &Config, old: &Value) -> Value {
             "bootID": read("/proc/sys/kernel/random/boot_id"),
             "containerRuntimeVersion": RUNTIME_VERSION,
             "kernelVersion": read("/proc/sys/kernel/osrelease"),
-            "kubeProxyVersion": KUBELET_VERSION,
-            "kubeletVersion": KUBELET_VERSION,
+            "kubeProxyVersion": "",
+            "kubeletVersion": component::version().to_string(),
             "machineID": read("/etc/machine-id"),
             "operatingSystem": "linux",
             "osImage": os_image(),
@@ -248,4 +261,18 @@ fn meminfo_kib() -> u64 {
         .find_map(|line| line.strip_prefix("MemTotal:"))
         .and_then(|rest| rest.split_whitespace().next()?.parse().ok())
         .unwrap_or(0)
+}
+
+/// The node's resources, all of which are allocatable.
+pub fn capacity() -> Value {
+    let cpus = std::thread::available_parallelism().map_or(1, usize::from);
+    let memory = format!("{}Ki", meminfo_kib());
+    json!({
+        "cpu": cpus.to_string(),
+        "ephemeral-storage": "20145724Ki",
+        "hugepages-1Gi": "0",
+        "hugepages-2Mi": "0",
+        "memory": memory,
+        "pods": "110",
+    })
 }

@@ -222,7 +222,10 @@ async fn http(get: &Value, address: &str) -> Result<(), String> {
         .starts_with("https:")
         .then(|| tls::client(Trust::Any, None));
     let request = http::Request::get(&url)
-        .header("user-agent", "kube-probe/1.32")
+        .header(
+            "user-agent",
+            format!("kube-probe/{}", component::version().release),
+        )
         .header("accept", "*/*")
         .header("connection", "close")
         .body(Body::empty())

@@ -277,7 +277,6 @@ pub fn status(pod: &Value, containers: &[ContainerState], facts: &PodFacts, old:
         "hostIP": facts.host_ip,
         "hostIPs": [{ "ip": facts.host_ip }],
         "phase": phase,
-        "qosClass": qos(pod),
         "startTime": facts.started_at,
     });
     if !inits.is_empty() {
@@ -288,25 +287,6 @@ pub fn status(pod: &Value, containers: &[ContainerState], facts: &PodFacts, old:
         status["podIPs"] = json!([{ "ip": facts.pod_ip }]);
     }
     status
-}
-
-/// The quality-of-service class (Kubernetes 1.32 `pkg/apis/core/v1/helper/qos`).
-pub fn qos(pod: &Value) -> &'static str {
-    let mut any = false;
-    let mut guaranteed = true;
-    for container in object::list(pod, "spec.containers") {
-        for resource in ["cpu", "memory"] {
-            let limit = object::at(container, "resources.limits").get(resource);
-            let request = object::at(container, "resources.requests").get(resource);
-            any |= limit.is_some() || request.is_some();
-            guaranteed &= limit.is_some() && (request.is_none() || request == limit);
-        }
-    }
-    match (any, guaranteed) {
-        (false, _) => "BestEffort",
-        (true, true) => "Guaranteed",
-        (true, false) => "Burstable",
-    }
 }
 
 #[cfg(test)]

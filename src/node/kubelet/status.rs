@@ -31,6 +31,15 @@ pub async fn run(client: Client, mut pushes: mpsc::UnboundedReceiver<Push>) {
         while let Some((path, push)) = waiting.pop_first() {
             let patch = json!({ "metadata": { "uid": push.uid }, "status": push.status });
             let result = client.patch_path(&format!("{path}/status"), &patch).await;
+            if let Err(error) = &result
+                && error.code().is_some_and(|code| code == 422)
+                && !error.to_string().contains("metadata.uid")
+            {
+                go::klog::info_s(
+                    "Failed to update status for pod",
+                    &[("podUID", &push.uid), ("err", &error.to_string())],
+                );
+            }
             // Don't retry a client error: the Pod was deleted or replaced.
             let settled = result.as_ref().is_ok_and(|_| true)
                 || result

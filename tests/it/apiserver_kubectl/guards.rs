@@ -3,7 +3,7 @@
 
 use super::{Cluster, certificates};
 
-const VERSION: &str = "k1.32";
+const VERSION: &str = "k1.37";
 
 /// What jane is told: standard output and standard error.
 fn jane(cluster: &Cluster, args: &[&str]) -> String {
@@ -250,7 +250,7 @@ globalDefault: true
 #[test]
 fn autoscalers_are_served_in_both_versions_and_certificates_renewed() {
     let cluster = Cluster::start();
-    for version in ["k1.20", "k1.32"] {
+    for version in ["k1.20", "k1.32", "k1.37"] {
         let name = format!("web{}", &version[3..]);
         cluster.ok(version, &["create", "deploy", &name, "--image=nginx"]);
         let target = format!("deploy/{name}");

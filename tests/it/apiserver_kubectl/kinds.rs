@@ -8,7 +8,7 @@ use tokio::runtime::Runtime;
 
 use super::{Cluster, Process};
 
-const VERSION: &str = "k1.32";
+const VERSION: &str = "k1.37";
 
 /// A cluster whose API server runs in this process, on the returned runtime.
 fn start() -> (Runtime, Cluster, Kinds) {

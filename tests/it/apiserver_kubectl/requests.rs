@@ -5,7 +5,7 @@ use rcgen::{CertificateParams, DnType, KeyPair};
 
 use super::Cluster;
 
-const VERSION: &str = "k1.32";
+const VERSION: &str = "k1.37";
 
 /// A request's manifest; its key is written to `NAME.key`.
 fn manifest(cluster: &Cluster, name: &str, organization: &str, more: &str) -> String {

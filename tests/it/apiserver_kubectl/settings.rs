@@ -7,7 +7,7 @@ use testkit::Transcript;
 
 use super::Cluster;
 
-const VERSION: &str = "k1.32";
+const VERSION: &str = "k1.37";
 
 /// Our kubectl, as the administrator.
 fn ours(cluster: &Cluster, args: &[&str]) -> Command {
@@ -191,7 +191,7 @@ fn a_pod_that_nothing_runs_in_is_not_attached_to() {
     assert_eq!(done.status.code(), Some(130));
     assert_eq!(
         String::from_utf8_lossy(&done.stdout),
-        "pod \"tmp\" deleted\n"
+        "pod \"tmp\" deleted from default namespace\n"
     );
     cluster.until("the Pod is gone", |c| {
         !c.kubectl(VERSION, &["get", "pod", "tmp"]).status.success()

@@ -193,7 +193,11 @@ fn both_restore_what_both_run_on() {
     let mut seen = Vec::new();
     for restorer in Side::available() {
         for server in Side::available() {
-            let name = format!("by{}for{}", restorer as u8, server as u8);
+            let name = format!(
+                "by{}for{}",
+                u8::from(restorer == Side::Ours),
+                u8::from(server == Side::Ours)
+            );
             let data = dir.path().join(name);
             let restored = run(
                 restorer,
@@ -289,7 +293,9 @@ fn a_database_without_members_can_be_restored() {
     tx.commit().expect("written");
     db.close().expect("closed");
     let seen = testkit::compare("etcdutl/no-members", SIDES, |side| {
-        let data = dir.path().join(format!("by{}", side as u8));
+        let data = dir
+            .path()
+            .join(format!("by{}", u8::from(side == Side::Ours)));
         let (file, data) = (file.display().to_string(), data.display().to_string());
         let words = [
             "snapshot",
@@ -316,7 +322,9 @@ fn backups_run_with_force_new_cluster() {
     let dir = tempfile::tempdir().expect("a directory");
     for (with_v3, expected) in [("true", source.keys.as_str()), ("false", "")] {
         for side in Side::available() {
-            let data = dir.path().join(format!("v3{with_v3}by{}", side as u8));
+            let data = dir
+                .path()
+                .join(format!("v3{with_v3}by{}", u8::from(side == Side::Ours)));
             let made = run(
                 side,
                 "etcdutl",
@@ -397,22 +405,24 @@ fn storage_versions_go_up_and_down() {
     let (status, said) = migrate(&["--target-version", "3.5"]);
     assert_eq!(status, Some(0), "{said}");
     assert_eq!(hash(), before);
-    for (words, expected) in [
-        (&["--target-version", "3.7"][..], "is not supported"),
+    for (words, code, expected) in [
+        (&["--target-version", "3.7"][..], 1, "is not supported"),
         (
             &["--target-version", "4.0"],
+            1,
             "changing major storage version",
         ),
-        (&["--target-version", "3.4"], "Minimal \"3.5\""),
-        (&["--target-version", "3"], "expected \"X.Y\""),
+        (&["--target-version", "3.4"], 128, "Minimal \"3.5\""),
+        (&["--target-version", "3"], 128, "expected \"X.Y\""),
         (
             &["--target-version", "a.b"],
+            128,
             "failed to parse target version",
         ),
-        (&[], "required flag(s) \"target-version\" not set"),
+        (&[], 1, "required flag(s) \"target-version\" not set"),
     ] {
         let (status, said) = migrate(words);
-        assert_eq!(status, Some(1), "{words:?}");
+        assert_eq!(status, Some(code), "{words:?}");
         assert!(said.contains(expected), "{words:?}: {said}");
     }
     let (status, said) = migrate(&["--target-version", "3.7", "--force"]);

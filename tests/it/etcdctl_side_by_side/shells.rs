@@ -24,7 +24,7 @@ const IN_BASH: &[(&str, &[&str])] = &[
         "kubectl get -o=jsonpath-",
         &["jsonpath-as-json", "jsonpath-file"],
     ),
-    ("kubectl get --output=", &["json", "yaml", "name"]),
+    ("kubectl get --output=", &["json", "yaml", "kyaml"]),
     ("kubectl $how \"--output\" ya", &["yaml"]),
     ("kubectl get -o yaml > ma", &[""]),
     (

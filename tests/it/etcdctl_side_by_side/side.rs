@@ -4,10 +4,15 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
+use etcd_line::Line;
+
 #[derive(Clone, Copy, PartialEq)]
 pub enum Side {
     Theirs,
     Ours,
+    /// Google's program of 3.6 or 3.7.
+    TheirsAt(Line),
+    OursAt(Line),
 }
 
 /// The sides of a comparison, in the order that [`testkit::compare`] takes them.
@@ -34,6 +39,15 @@ impl Side {
     pub fn program(self, name: &str) -> Command {
         let mut command = match self {
             Side::Theirs => Command::new(testkit::reference(&format!("3.5/{name}"))),
+            Side::TheirsAt(line) => Command::new(testkit::built::reference(&format!(
+                "{}/{name}",
+                line.name()
+            ))),
+            Side::OursAt(line) => {
+                let mut command = Side::Ours.program(name);
+                command.env(etcd_line::VARIABLE, line.name());
+                command
+            }
             Side::Ours => {
                 let mut command = Command::new(env!("CARGO_BIN_EXE_kubedrill"));
                 command.arg(name);
@@ -385,14 +399,19 @@ fn skeleton(text: &str) -> String {
     if text.contains("USAGE:\n   etcdctl") {
         return v2_skeleton(text);
     }
+    // etcdctl 3.7 puts a description before the usage, and a hint after it.
+    let text = match (text.find("Usage:\n"), text.find("Use \"etcdctl options\"")) {
+        (Some(start), Some(end)) => &text[start..end],
+        _ => text,
+    };
     let etcdctl = text.starts_with("NAME:\n");
-    if !etcdctl && !text.contains("Usage:\n  etcdutl") {
+    if !etcdctl && !text.contains("Usage:\n  etcd") {
         return text.to_owned();
     }
     let mut described = false;
     let lines = text.split('\n').filter_map(|line| {
         if line.ends_with(':') && !line.starts_with([' ', '\t']) {
-            described = line.starts_with("DESCRIPTION");
+            described = line.starts_with("DESCRIPTION") || line.eq_ignore_ascii_case("Examples:");
         }
         if described {
             return None;
@@ -412,7 +431,7 @@ fn skeleton(text: &str) -> String {
         let head = end.map_or(line, |end| &line[..end]);
         // Commands that only ours has.
         let more = ["  check", "  hashkv", "  migrate"];
-        let more = !etcdctl && more.iter().any(|name| head.starts_with(name));
+        let more = text.contains("\n  etcdutl") && more.iter().any(|name| head.starts_with(name));
         (!more).then(|| head.trim_end().to_owned())
     });
     let mut lines: Vec<String> = lines.collect();

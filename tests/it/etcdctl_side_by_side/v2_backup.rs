@@ -1,17 +1,15 @@
 //! `ETCDCTL_API=2 etcdctl backup`, verified with Google's server, and DNS discovery for API 2.
 
 use std::fs;
-use std::net::{Ipv4Addr, UdpSocket};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::process::Output;
 
-use simple_dns::rdata::{A, RData, SRV};
-use simple_dns::{CLASS, Name, Packet, QTYPE, RCODE, ResourceRecord, TYPE};
 use testkit::Transcript;
 
 use super::offline::{Server, ctl, end, run, text};
 use super::side::{SIDES, Side};
 use super::{Member, compare};
+use crate::name_server::{INSIDE, in_a_network, serve_names};
 
 fn ctl2(side: Side, words: &[&str]) -> Output {
     side.program("etcdctl")
@@ -166,7 +164,10 @@ fn backups_of_api_2_find_the_log_by_themselves() {
     end(&mut member);
     let data = member.dir.path().join("data").display().to_string();
     for side in Side::available() {
-        let copy = member.dir.path().join(format!("copy{}", side as u8));
+        let copy = member
+            .dir
+            .path()
+            .join(format!("copy{}", u8::from(side == Side::Ours)));
         let to = copy.display().to_string();
         let words = ["backup", "--data-dir", &data, "--backup-dir", &to];
         let made = ctl2(side, &[&words[..], &["--with-v3"]].concat());
@@ -227,80 +228,6 @@ fn backups_of_api_2_that_can_not_be() {
     assert!(text(&said.stderr).contains("is not empty"), "{said:?}");
 }
 
-/// The variable that tells a test that it is in a network of its own.
-const INSIDE: &str = "KUBEDRILL_TEST_OWN_NETWORK";
-
-/// Runs the test of this name again as root of a network with nothing but a loopback,
-/// where the port of name servers is free and `/etc/resolv.conf` is what it likes.
-fn in_a_network(name: &str) {
-    let command = r#"ip link set lo up
-cp "$0" "$1"; mount --bind "$1" /etc/resolv.conf
-exec "$2" --exact --ignored --nocapture "$3""#;
-    let dir = tempfile::tempdir().expect("a directory");
-    let conf = dir.path().join("conf");
-    fs::write(
-        &conf,
-        "nameserver 127.0.0.1\noptions timeout:1 attempts:1\n",
-    )
-    .expect("a file");
-    let output = Command::new("unshare")
-        .args(["--user", "--map-root-user", "--net", "--mount"])
-        .args(["sh", "-ec", command])
-        .arg(&conf)
-        .arg(dir.path().join("bound"))
-        .arg(std::env::current_exe().expect("this program"))
-        .arg(name)
-        .env(INSIDE, "1")
-        .output()
-        .expect("unshare runs");
-    let said = text(&output.stdout) + &text(&output.stderr);
-    assert!(output.status.success(), "{said}");
-    assert!(said.contains("1 passed"), "{said}");
-}
-
-/// Where the records of services lead.
-const HOST: &str = "member.lab.example";
-
-/// Answers for the service `name`, which is at this port of [`HOST`].
-fn serve_names(names: Vec<(String, u16)>) {
-    let socket = UdpSocket::bind("127.0.0.1:53").expect("the port of name servers");
-    let mut bytes = [0; 512];
-    while let Ok((length, from)) = socket.recv_from(&mut bytes) {
-        let query = Packet::parse(&bytes[..length]).expect("a question");
-        let mut answer = Packet::new_reply(query.id());
-        answer.questions.clone_from(&query.questions);
-        let asked = query.questions[0].qname.to_string();
-        for (name, port) in &names {
-            if *name == asked {
-                let record = SRV {
-                    priority: 10,
-                    weight: 1,
-                    port: *port,
-                    target: Name::new(HOST).expect("a name"),
-                };
-                let name = Name::new(name).expect("a name");
-                let record = ResourceRecord::new(name, CLASS::IN, 60, RData::SRV(record));
-                answer.answers.push(record);
-            }
-        }
-        let v4 = QTYPE::TYPE(TYPE::A);
-        if asked == HOST && query.questions[0].qtype == v4 {
-            let address = RData::A(A {
-                address: Ipv4Addr::LOCALHOST.into(),
-            });
-            let name = Name::new(HOST).expect("a name");
-            answer
-                .answers
-                .push(ResourceRecord::new(name, CLASS::IN, 60, address));
-        }
-        if answer.answers.is_empty() && asked != HOST {
-            *answer.rcode_mut() = RCODE::NameError;
-        }
-        let bytes = answer.build_bytes_vec().expect("an answer");
-        socket.send_to(&bytes, from).expect("sent");
-    }
-}
-
 #[test]
 #[ignore = "needs `ip` and Google's etcdctl"]
 fn api_2_finds_endpoints_in_dns() {
@@ -312,7 +239,7 @@ fn api_2_finds_endpoints_in_dns() {
     let port = member.client;
     let names =
         ["", "-blue"].map(|suffix| (format!("_etcd-client{suffix}._tcp.lab.example"), port));
-    std::thread::spawn(move || serve_names(names.into()));
+    serve_names(names.into());
     let url = format!("http://127.0.0.1:{port}");
     let set = ctl2(Side::peer(), &["--endpoints", &url, "set", "/k", "found"]);
     assert!(set.status.success(), "{set:?}");

@@ -20,7 +20,7 @@ fn a_kubelet_that_is_set_up_wrongly_says_why() {
           cp /root/config $config; cp /root/flags $flags
           systemctl restart kubelet; until_ok answers
         }
-        sed -i 's/containerd.sock/cri-dockerd.sock/' $flags; broken socket
+        sed -i 's/containerd.sock/cri-dockerd.sock/' $config; broken socket
         sed -i 's/^kind: .*/kind: KubeletConfig/' $config; broken kind
         sed -i '/^kind: /d' $config; broken no-kind
         : > $config; broken empty
@@ -158,4 +158,26 @@ fn what_kubeadm_leaves_on_the_disk_is_there() {
         ),
         "{open}"
     );
+}
+
+#[test]
+fn auditing_works_once_the_manifest_mounts_its_files() {
+    let text = on_control_plane(
+        r#"
+        policy=/etc/kubernetes/audit.yaml logs=/var/log/kubernetes/audit
+        printf 'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules:\n- level: Metadata\n  verbs: [create]\n' > $policy
+        sed -i "s|^    - kube-apiserver\$|&\n    - --audit-policy-file=$policy\n    - --audit-log-path=$logs/audit.log|" kube-apiserver.yaml
+        until_ok 'crictl logs "$(newest kube-apiserver)" 2>&1 | grep "command failed"'
+        echo "== unmounted"; crictl logs "$(newest kube-apiserver)"
+        sed -i -e "s|^    volumeMounts:|&\n    - {name: policy, mountPath: $policy, readOnly: true}\n    - {name: logs, mountPath: $logs/}|" \
+          -e "s|^  volumes:|&\n  - {name: policy, hostPath: {path: $policy, type: File}}\n  - {name: logs, hostPath: {path: $logs/, type: DirectoryOrCreate}}|" kube-apiserver.yaml
+        until_ok 'kubectl create namespace seen'
+        until_ok "grep 'service-account-controller.*\"namespace\":\"seen\"' $logs/audit.log"
+        echo "== log"; grep '"name":"seen"' $logs/audit.log
+        "#,
+    );
+    let missing = "open /etc/kubernetes/audit.yaml: no such file or directory";
+    assert!(section(&text, "unmounted").contains(missing), "{text}");
+    let author = r#""verb":"create","user":{"username":"kubernetes-admin""#;
+    assert!(section(&text, "log").contains(author), "{text}");
 }

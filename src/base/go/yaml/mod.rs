@@ -14,4 +14,6 @@ mod resolve;
 mod tests;
 
 pub use emit::to_string;
-pub use parse::{Document, YamlError, parse_documents, parse_documents_with_lines, parse_one};
+pub use parse::{
+    Document, YamlError, parse_documents, parse_documents_with_lines, parse_one, parse_strict,
+};

@@ -62,7 +62,7 @@ pub fn parse_documents_with_lines(text: &str) -> Result<Vec<Document>, YamlError
     }
     let mut documents = Vec::new();
     for (first_line, chunk) in split(text) {
-        let value = parse_chunk(chunk, first_line)?;
+        let (value, _) = parse_chunk(chunk, first_line, usize::MAX)?;
         if !value.is_null() {
             documents.push(Document {
                 line: first_line + 1,
@@ -79,8 +79,18 @@ pub fn parse_documents_with_lines(text: &str) -> Result<Vec<Document>, YamlError
 /// # Errors
 /// As [`parse_documents`].
 pub fn parse_one(text: &str) -> Result<Value, YamlError> {
-    parse_chunk(text, 0)
+    parse_strict(text, usize::MAX).map(|(value, _)| value)
 }
+
+/// Like [`parse_one`], and also returns go-yaml's message for each duplicate key.
+///
+/// # Errors
+/// As [`parse_documents`], or there are more than `max_values` keys and values.
+pub fn parse_strict(text: &str, max_values: usize) -> Parsed {
+    parse_chunk(text, 0, max_values)
+}
+
+type Parsed = Result<(Value, Vec<String>), YamlError>;
 
 /// Concatenated JSON values; `None` when it is not JSON after all (a flow mapping of YAML), so that
 /// YAML's parser handles it.
@@ -121,12 +131,12 @@ fn split(text: &str) -> Vec<(usize, &str)> {
 
 /// go-yaml lets a quoted string continue at the margin, but our parser requires indentation.
 /// Leading spaces are insignificant there, so it is safe to add some.
-fn parse_chunk(text: &str, lines_before: usize) -> Result<Value, YamlError> {
+fn parse_chunk(text: &str, lines_before: usize, max_values: usize) -> Parsed {
     let blanks = |line: &str| line.len() - line.trim_start_matches(' ').len();
     let mut text = Cow::Borrowed(text);
-    let mut indented = 0;
+    let (mut indented, mut reread_bytes) = (0, 0);
     loop {
-        match read_chunk(&text, lines_before) {
+        match read_chunk(&text, lines_before, max_values) {
             Err(e) if e.unindented && e.line - lines_before > indented => {
                 let deepest = text.lines().map(blanks).max().unwrap_or(0);
                 let lines = text.split_inclusive('\n');
@@ -149,7 +159,11 @@ fn parse_chunk(text: &str, lines_before: usize) -> Result<Value, YamlError> {
                         quoted = !line.contains(['"', '\'']);
                     }
                     more.push_str(line);
+                    if reread_bytes + more.len() > MAX_REREAD_BYTES {
+                        return Err(e);
+                    }
                 }
+                reread_bytes += more.len();
                 text = Cow::Owned(more);
             }
             read => return read,
@@ -157,31 +171,37 @@ fn parse_chunk(text: &str, lines_before: usize) -> Result<Value, YamlError> {
     }
 }
 
-fn read_chunk(text: &str, lines_before: usize) -> Result<Value, YamlError> {
+fn read_chunk(text: &str, lines_before: usize, max_values: usize) -> Parsed {
     let mut reader = Reader {
         parser: Parser::new_from_str(text),
         anchors: HashMap::new(),
         lines_before,
         expanded: 0,
+        values_left: max_values,
+        duplicates: Vec::new(),
     };
     loop {
         let (event, span) = reader.next()?;
         match event {
             Event::StreamStart | Event::DocumentStart(..) => {}
-            Event::StreamEnd | Event::DocumentEnd => return Ok(Value::Null),
-            other => return reader.node(other, span),
+            Event::StreamEnd | Event::DocumentEnd => return Ok(Default::default()),
+            other => return Ok((reader.node(other, span)?, reader.duplicates)),
         }
     }
 }
 
 /// Limit on alias expansion, against "billion laughs" attacks.
 const MOST_EXPANDED: usize = 1_000_000;
+/// Limit on the text that [`parse_chunk`] reads again after indenting it.
+const MAX_REREAD_BYTES: usize = 8 << 20;
 
 struct Reader<'t> {
     parser: Parser<'t, granit_parser::StrInput<'t>>,
     anchors: HashMap<usize, Value>,
     lines_before: usize,
     expanded: usize,
+    values_left: usize,
+    duplicates: Vec<String>,
 }
 
 impl<'t> Reader<'t> {
@@ -246,10 +266,12 @@ impl<'t> Reader<'t> {
     }
 
     fn node(&mut self, event: Event<'t>, span: Span) -> Result<Value, YamlError> {
+        let too_many = || self.error(span, "document contains too many values".to_owned());
+        self.values_left = self.values_left.checked_sub(1).ok_or_else(too_many)?;
         match event {
             Event::Scalar(text, style, anchor, tag) => {
                 let value = self.scalar(&text, style, tag.as_deref(), span)?;
-                self.remember(anchor, &value);
+                self.remember(anchor, &value, span)?;
                 Ok(value)
             }
             Event::SequenceStart(_, anchor, _) => {
@@ -262,33 +284,39 @@ impl<'t> Reader<'t> {
                     items.push(self.node(event, span)?);
                 }
                 let value = Value::Array(items);
-                self.remember(anchor, &value);
+                self.remember(anchor, &value, span)?;
                 Ok(value)
             }
             Event::MappingStart(_, anchor, _) => {
                 let value = self.mapping()?;
-                self.remember(anchor, &value);
+                self.remember(anchor, &value, span)?;
                 Ok(value)
             }
             Event::Alias(id) => {
                 let Some(value) = self.anchors.get(&id).cloned() else {
                     return Err(self.error(span, "anchor value contains itself".to_owned()));
                 };
-                self.expanded += size(&value);
-                if self.expanded > MOST_EXPANDED {
-                    let message = "document contains excessive aliasing".to_owned();
-                    return Err(self.error(span, message));
-                }
+                self.count_copy(&value, span)?;
                 Ok(value)
             }
             _ => Ok(Value::Null),
         }
     }
 
-    fn remember(&mut self, anchor: usize, value: &Value) {
+    fn remember(&mut self, anchor: usize, value: &Value, span: Span) -> Result<(), YamlError> {
         if anchor > 0 {
+            self.count_copy(value, span)?;
             self.anchors.insert(anchor, value.clone());
         }
+        Ok(())
+    }
+
+    fn count_copy(&mut self, value: &Value, span: Span) -> Result<(), YamlError> {
+        self.expanded += size(value);
+        if self.expanded > MOST_EXPANDED || crate::json::depth(value) > crate::json::MAX_DEPTH {
+            return Err(self.error(span, "document contains excessive aliasing".to_owned()));
+        }
+        Ok(())
     }
 
     fn mapping(&mut self) -> Result<Value, YamlError> {
@@ -306,6 +334,11 @@ impl<'t> Reader<'t> {
                 None => merged.push(value),
                 // The last duplicate wins, as in kubectl's non-strict parsing.
                 Some(key) => {
+                    if map.contains_key(&key) {
+                        let (line, key) = (value_span.start.line(), crate::quote(&key));
+                        self.duplicates
+                            .push(format!("line {line}: key {key} already set in map"));
+                    }
                     map.insert(key, value);
                 }
             }
@@ -380,10 +413,13 @@ fn merge(map: &mut Map<String, Value>, source: Value) {
     }
 }
 
+/// Roughly the memory that a value takes, in units of one number.
 fn size(value: &Value) -> usize {
+    let text = |text: &String| text.len() / size_of::<Value>();
     match value {
         Value::Array(items) => 1 + items.iter().map(size).sum::<usize>(),
-        Value::Object(map) => 1 + map.values().map(size).sum::<usize>(),
+        Value::Object(map) => 20 + map.iter().map(|(k, v)| text(k) + size(v)).sum::<usize>(),
+        Value::String(string) => 1 + text(string),
         _ => 1,
     }
 }

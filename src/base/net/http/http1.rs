@@ -9,7 +9,7 @@ use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
 
 use super::{Body, Incoming};
-use crate::{BoxFuture, Dialer, Result};
+use crate::{BoxFuture, Dialer, Error, ErrorKind, Result, Stream, tls};
 
 /// Older connections are not reused: etcd closes peer connections after 5 idle seconds.
 const MAX_IDLE: Duration = Duration::from_secs(3);
@@ -17,6 +17,7 @@ const MAX_IDLE: Duration = Duration::from_secs(3);
 /// HTTP/1.1 connections to one server. A response can outlive its pool.
 pub struct Pool {
     dialer: Dialer,
+    proxy: Option<Dialer>,
     /// Each with the time of its last response, whose body may still be streaming.
     connections: Mutex<Vec<(SendRequest<Body>, Instant)>>,
 }
@@ -25,7 +26,16 @@ impl Pool {
     pub fn new(dialer: Dialer) -> Self {
         Self {
             dialer,
+            proxy: None,
             connections: Mutex::default(),
+        }
+    }
+
+    /// Connects through an HTTP proxy. TLS is tunnelled with `CONNECT`.
+    pub fn with_proxy(self, proxy: Dialer) -> Self {
+        Self {
+            proxy: Some(proxy),
+            ..self
         }
     }
 
@@ -36,6 +46,12 @@ impl Pool {
     pub fn send(&self, mut request: Request<Body>) -> BoxFuture<'_, Result<Response<Incoming>>> {
         let target = request.uri().path_and_query().cloned();
         *request.uri_mut() = target.map(Uri::from).unwrap_or_default();
+        if self.proxy.is_some()
+            && self.dialer.tls.is_none()
+            && let Ok(absolute) = format!("http://{}{}", self.dialer.address, request.uri()).parse()
+        {
+            *request.uri_mut() = absolute;
+        }
         if let Ok(host) = HeaderValue::from_str(self.dialer.address.authority()) {
             request.headers_mut().entry(header::HOST).or_insert(host);
         }
@@ -68,11 +84,34 @@ impl Pool {
     }
 
     async fn connect(&self) -> Result<SendRequest<Body>> {
-        let (sender, connection) = handshake(TokioIo::new(self.dialer.dial().await?)).await?;
-        // Its errors are reported by the request in flight.
-        tokio::spawn(connection.with_upgrades());
-        Ok(sender)
+        let first_hop = self.proxy.as_ref().unwrap_or(&self.dialer);
+        let mut sender = start(first_hop.dial().await?).await?;
+        let (Some(_), Some(config)) = (&self.proxy, &self.dialer.tls) else {
+            return Ok(sender);
+        };
+        let address = &self.dialer.address;
+        let request = Request::connect(address.authority())
+            .header(header::HOST, address.authority())
+            .body(Body::empty())
+            .map_err(|error| Error::new(ErrorKind::Dial, error.to_string()))?;
+        let mut response = sender.send_request(request).await?;
+        if !response.status().is_success() {
+            return Err(Error::new(
+                ErrorKind::Dial,
+                format!("proxyconnect: {}", response.status()),
+            ));
+        }
+        let tunnel = super::upgrade(response.extensions_mut()).await?;
+        let name = self.dialer.server_name.as_deref().unwrap_or(address.host());
+        start(tls::connect(config, name, None, tunnel).await?).await
     }
+}
+
+async fn start(stream: Stream) -> Result<SendRequest<Body>> {
+    let (sender, connection) = handshake(TokioIo::new(stream)).await?;
+    // Its errors are reported by the request in flight.
+    tokio::spawn(connection.with_upgrades());
+    Ok(sender)
 }
 
 fn copy_of_get(request: &Request<Body>) -> Option<Request<Body>> {

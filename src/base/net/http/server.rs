@@ -8,10 +8,11 @@ use std::time::Duration;
 
 use http::{Request, Response};
 use hyper::service::service_fn;
-use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
 use tokio::net::TcpListener;
 
+use super::inline::{Executor, Inline};
 use super::{Body, Incoming, Keepalive};
 use crate::{BoxFuture, Stream, tls};
 
@@ -33,7 +34,10 @@ pub struct ServerOptions {
 
 /// Serves connections.
 #[derive(Clone)]
-pub struct Server(Arc<auto::Builder<TokioExecutor>>);
+pub struct Server {
+    options: ServerOptions,
+    inline: bool,
+}
 
 impl Default for Server {
     /// A server with the defaults of Go's `net/http`.
@@ -47,7 +51,25 @@ impl Default for Server {
 
 impl Server {
     pub fn new(options: ServerOptions) -> Self {
-        let mut builder = auto::Builder::new(TokioExecutor::new());
+        Self {
+            options,
+            inline: false,
+        }
+    }
+
+    /// Runs the requests of an HTTP/2 connection concurrently in one task, instead of in a task
+    /// each. That is much cheaper, but a handler that computes for long delays the others.
+    #[must_use]
+    pub fn with_inline_handlers(self) -> Self {
+        Self {
+            inline: true,
+            ..self
+        }
+    }
+
+    fn builder(&self, executor: Executor) -> auto::Builder<Executor> {
+        let options = self.options;
+        let mut builder = auto::Builder::new(executor);
         builder
             .http1()
             .timer(TokioTimer::new())
@@ -63,7 +85,7 @@ impl Server {
                 .keep_alive_interval(interval)
                 .keep_alive_timeout(timeout);
         }
-        Self(Arc::new(builder))
+        builder
     }
 
     /// Serves one connection until it ends. Errors concern only the client and are ignored.
@@ -78,14 +100,28 @@ impl Server {
         handler: Handler,
         shutdown: BoxFuture<'a, ()>,
     ) -> BoxFuture<'a, ()> {
+        if !self.inline {
+            return self.connection(stream, handler, shutdown, Executor(None));
+        }
+        let inline = Inline::new(stream);
+        let (stream, executor) = (Box::new(inline.clone()), Executor(Some(inline.clone())));
+        Box::pin(inline.drive(self.connection(stream, handler, shutdown, executor)))
+    }
+
+    fn connection<'a>(
+        &self,
+        stream: Stream,
+        handler: Handler,
+        shutdown: BoxFuture<'a, ()>,
+        executor: Executor,
+    ) -> BoxFuture<'a, ()> {
         let service = service_fn(move |request| {
             let response = handler(request);
             async { Ok::<_, Infallible>(response.await) }
         });
-        let connection = self
-            .0
-            .serve_connection_with_upgrades(TokioIo::new(stream), service);
+        let builder = self.builder(executor);
         Box::pin(async move {
+            let connection = builder.serve_connection_with_upgrades(TokioIo::new(stream), service);
             let mut connection = pin!(connection);
             tokio::select! {
                 _ = &mut connection => return,

@@ -89,3 +89,38 @@ async fn a_request_without_a_response_times_out() {
         .send(request("GET"));
     assert_eq!(text(response.await).await, "context deadline exceeded");
 }
+
+#[tokio::test]
+async fn inline_handlers_run_concurrently_and_respect_a_slow_socket() {
+    const SIZES: [usize; 4] = [0, 300, 64 * 1024, 1_000_000];
+    let pattern = |size| (0..size).map(|at| (at % 251) as u8).collect::<Vec<_>>();
+    let all_arrived = Arc::new(tokio::sync::Barrier::new(SIZES.len()));
+    let echo: Handler = Arc::new(move |request| {
+        let all_arrived = all_arrived.clone();
+        Box::pin(async move {
+            let body = read(request.into_body(), usize::MAX).await.unwrap();
+            all_arrived.wait().await;
+            Response::new(body.into())
+        })
+    });
+    let (listener, dialer) = listener().await;
+    tokio::spawn(async move {
+        let (mut socket, _) = listener.accept().await.unwrap();
+        let (mut outer, narrow) = tokio::io::duplex(1000);
+        tokio::spawn(async move { tokio::io::copy_bidirectional(&mut socket, &mut outer).await });
+        Server::default()
+            .with_inline_handlers()
+            .serve(Box::new(narrow), echo)
+            .await;
+    });
+    let channel = &Channel::new(Box::new(move || dialer.clone()), Keepalive::default());
+    let calls = futures_util::future::join_all(SIZES.map(|size| async move {
+        let response = channel
+            .send(request("POST").map(|_| pattern(size).into()))
+            .await;
+        assert!(read(response.unwrap().into_body(), size).await.unwrap() == pattern(size));
+    }));
+    tokio::time::timeout(Duration::from_secs(60), calls)
+        .await
+        .unwrap();
+}

@@ -39,6 +39,19 @@ pub(super) fn reject_server(
     .into()
 }
 
+/// Stands in for the server's name in the errors of [`reject_leaf`].
+const LEAF_CHECK: &str = "leaf-check.invalid";
+
+/// The error for a failed [`super::LeafCheck`]: the peer gets the alert `bad certificate`, and
+/// the message is just `reason`.
+pub(super) fn reject_leaf(reason: String) -> rustls::Error {
+    CertificateError::NotValidForNameContext {
+        expected: ServerName::try_from(LEAF_CHECK).expect("a valid name"),
+        presented: vec![reason],
+    }
+    .into()
+}
+
 /// What Go adds when a CA has the issuer's name but a different key.
 fn authority_hint(leaf: &X509Certificate<'_>, roots: &[Certificate]) -> Option<String> {
     let mut roots = roots.iter().flat_map(|der| X509Certificate::from_der(der));
@@ -90,6 +103,10 @@ fn rfc3339(time: &UnixTime, zone: &TimeZone) -> String {
 /// Go's message for a TLS error.
 pub(crate) fn describe(error: &rustls::Error) -> String {
     match error {
+        rustls::Error::InvalidCertificate(CertificateError::NotValidForNameContext {
+            expected,
+            presented,
+        }) if expected.to_str() == LEAF_CHECK => presented.concat(),
         rustls::Error::InvalidCertificate(why) => format!(
             "tls: failed to verify certificate: x509: {}",
             certificate(why)

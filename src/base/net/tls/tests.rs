@@ -161,3 +161,34 @@ async fn version_1_client_certificates_are_verified() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_pool_tunnels_through_a_proxy() {
+    use crate::{
+        Dialer,
+        http::{Body, Pool},
+    };
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+    let ca = Ca::new("ca");
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let proxy = Dialer::tcp(&listener.local_addr().unwrap().to_string(), None);
+    let tls = client(Trust::Roots(ca.roots()), None);
+    let pool = Pool::new(Dialer::tcp("a.invalid:443", Some(tls))).with_proxy(proxy);
+    let serve = async {
+        let (mut stream, mut head) = (listener.accept().await.unwrap().0, [0; 512]);
+        let length = stream.read(&mut head).await.unwrap();
+        assert!(head[..length].starts_with(b"CONNECT a.invalid:443 "));
+        stream.write_all(b"HTTP/1.1 200 OK\r\n\r\n").await.unwrap();
+        let config = server(ca.issue("a.invalid", 3000), ClientAuth::None);
+        let mut stream = accept(config, Box::new(stream)).await.unwrap().stream;
+        let length = stream.read(&mut head).await.unwrap();
+        assert!(head[..length].starts_with(b"GET / "));
+        stream
+            .write_all(b"HTTP/1.1 204 No Content\r\n\r\n")
+            .await
+            .unwrap();
+        stream
+    };
+    let (_open, response) = tokio::join!(serve, pool.send(http::Request::new(Body::empty())));
+    assert_eq!(response.unwrap().status(), 204);
+}

@@ -11,7 +11,7 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
 
-use super::{Roots, provider::algorithms, v1};
+use super::{Roots, messages::reject_leaf, provider::algorithms, v1};
 
 /// Which servers a client accepts.
 #[derive(Debug)]
@@ -40,6 +40,8 @@ pub enum ClientAuth {
     Request(Roots),
     /// Those with a certificate from one of these CAs.
     Require(Roots),
+    /// The same, if the certificate also passes the check.
+    Checked(Roots, Box<dyn LeafCheck>),
 }
 
 type Signed = Result<HandshakeSignatureValid, Error>;
@@ -91,7 +93,7 @@ impl ServerCertVerifier for Trust {
             Self::Roots(roots) => roots.verify_server(leaf, intermediates, name, now)?,
             Self::Checked(roots, check) => {
                 roots.verify_server(leaf, intermediates, name, now)?;
-                check.check_leaf(leaf).map_err(Error::General)?;
+                check.check_leaf(leaf).map_err(reject_leaf)?;
             }
         }
         Ok(ServerCertVerified::assertion())
@@ -126,13 +128,15 @@ impl ClientCertVerifier for ClientAuth {
     }
 
     fn client_auth_mandatory(&self) -> bool {
-        matches!(self, Self::Require(_))
+        matches!(self, Self::Require(_) | Self::Checked(..))
     }
 
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
         match self {
             Self::None => &[],
-            Self::Request(roots) | Self::Require(roots) => &roots.subjects,
+            Self::Request(roots) | Self::Require(roots) | Self::Checked(roots, _) => {
+                &roots.subjects
+            }
         }
     }
 
@@ -142,7 +146,7 @@ impl ClientCertVerifier for ClientAuth {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        if let Self::Require(roots) = self {
+        if let Self::Require(roots) | Self::Checked(roots, _) = self {
             match roots.verify_client(leaf, intermediates, now) {
                 // To Go, a CA with the right name and another key is an unknown CA. rustls
                 // would send the alert `decrypt_error`.
@@ -151,6 +155,9 @@ impl ClientCertVerifier for ClientAuth {
                 }
                 verified => verified?,
             }
+        }
+        if let Self::Checked(_, check) = self {
+            check.check_leaf(leaf).map_err(reject_leaf)?;
         }
         Ok(ClientCertVerified::assertion())
     }

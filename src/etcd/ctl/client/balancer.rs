@@ -50,6 +50,9 @@ pub struct Balancer {
     dialers: Vec<Dialer>,
     shared: Arc<Shared>,
     login: Option<Arc<Login>>,
+    pub(super) max_request_bytes: usize,
+    pub(super) max_response_bytes: usize,
+    endpoints: Vec<String>,
 }
 
 impl Balancer {
@@ -75,6 +78,9 @@ impl Balancer {
                 timeout: config.keepalive_timeout,
             },
             login: config.login.clone(),
+            max_request_bytes: config.max_request_bytes,
+            max_response_bytes: config.max_response_bytes,
+            endpoints: endpoints.to_vec(),
         })
     }
 
@@ -116,11 +122,29 @@ impl Balancer {
             };
             if tokio::time::timeout_at(deadline, changed).await.is_err() {
                 return Err(RpcError::deadline(match &self.shared.lock().last_error {
+                    Some(error) if etcd_line::since_3_6() => {
+                        format!("latest balancer error: {error}")
+                    }
                     Some(error) => format!("latest balancer error: last connection error: {error}"),
                     None => "context deadline exceeded".to_owned(),
                 }));
             }
         }
+    }
+
+    /// The server that was picked last, as grpc-go describes it. The local address isn't known.
+    pub fn peer(&self) -> String {
+        let state = self.shared.lock();
+        let Some(at) = state.turn.checked_rem(state.ready.len()) else {
+            return "Peer{Addr: <nil>, LocalAddr: <nil>, AuthInfo: <nil>}".into();
+        };
+        let address = endpoint::authority(&self.endpoints[state.ready[at].0]);
+        let security = if self.dialers[0].tls.is_some() {
+            "tls"
+        } else {
+            "insecure"
+        };
+        format!("Peer{{Addr: '{address}', LocalAddr: <nil>, AuthInfo: '{security}'}}")
     }
 
     fn next_ready(&self) -> Option<Connection> {

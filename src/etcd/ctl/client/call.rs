@@ -17,16 +17,12 @@ use super::error::RpcError;
 use super::login;
 use super::raw::{BytesCodec, Messages, decode};
 use crate::log::{Field, Json, Level};
-use crate::version;
 
 /// Maximum number of attempts for a retryable call.
 const MAX_ATTEMPTS: u32 = 100;
 
 /// Pause between rounds over a quorum of the endpoints.
 const BACKOFF: Duration = Duration::from_millis(25);
-
-/// Maximum request size (`defaultMaxCallSendMsgSize`).
-const MAX_REQUEST_BYTES: usize = 2 * 1024 * 1024;
 
 /// Which failures are retried.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -81,21 +77,28 @@ async fn unary_bytes(
             Ok(answer) => return Ok(answer),
             Err(error) => error,
         };
+        let mut fields = vec![Field::text("target", &options.target)];
+        if etcd_line::since_3_6() {
+            fields.extend([
+                Field::text("peer", &balancer.peer()),
+                Field::text("method", path),
+            ]);
+        }
+        fields.extend([
+            Field::number("attempt", attempt),
+            Field::text("error", &error.wrapped()),
+        ]);
         Json::new(options.logger).write(
             Level::Warn,
             "v3/retry_interceptor.go:63",
             "retrying of unary invoker failed",
-            &[
-                Field::text("target", &options.target),
-                Field::number("attempt", attempt),
-                Field::text("error", &error.wrapped()),
-            ],
+            &fields,
         );
         attempt += 1;
         if attempt >= MAX_ATTEMPTS {
             return Err(error);
         }
-        if !error.is_context() && login::may_help(&error, balancer.login().is_some()) {
+        if !error.is_context() && login::may_help(&error, balancer.login()) {
             if let Err(error) = login::log_in_again(balancer, options).await {
                 Json::new(options.logger).write(
                     Level::Warn,
@@ -147,16 +150,7 @@ async fn once(
     deadline: Option<Instant>,
 ) -> Result<Bytes, RpcError> {
     let mut client = ready(balancer, deadline).await?;
-    let length = request.len();
-    if length > MAX_REQUEST_BYTES {
-        return Err(RpcError {
-            code: Code::ResourceExhausted,
-            message: format!(
-                "trying to send message larger than max ({length} vs. {MAX_REQUEST_BYTES})"
-            ),
-            expired: false,
-        });
-    }
+    check_size("trying to send", &request, balancer.max_request_bytes)?;
     let mut request = Request::new(request);
     add_metadata(&mut request, balancer);
     if let Some(deadline) = deadline {
@@ -164,9 +158,23 @@ async fn once(
     }
     let call = client.unary(request, PathAndQuery::from_static(path), BytesCodec);
     let answer = within(deadline, call).await?;
-    answer
+    let answer = answer
         .map(tonic::Response::into_inner)
-        .map_err(|status| expire(RpcError::from_status(&status), deadline))
+        .map_err(|status| expire(RpcError::from_status(&status), deadline))?;
+    check_size("grpc: received", &answer, balancer.max_response_bytes)?;
+    Ok(answer)
+}
+
+fn check_size(action: &str, message: &[u8], max_bytes: usize) -> Result<(), RpcError> {
+    let length = message.len();
+    if length <= max_bytes {
+        return Ok(());
+    }
+    Err(RpcError {
+        code: Code::ResourceExhausted,
+        message: format!("{action} message larger than max ({length} vs. {max_bytes})"),
+        expired: false,
+    })
 }
 
 /// Makes a server-streaming call. The outer error means that the request couldn't be sent. The
@@ -309,6 +317,6 @@ fn add_metadata<T>(request: &mut Request<T>, balancer: &Balancer) {
     }
     request.metadata_mut().insert(
         "client-api-version",
-        AsciiMetadataValue::from_static(version::API),
+        AsciiMetadataValue::from_static(etcd_line::Line::current().name()),
     );
 }

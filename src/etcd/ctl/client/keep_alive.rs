@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use tokio::sync::mpsc;
 use tokio::time::Instant;
+use tokio_stream::StreamExt as _;
 use tokio_stream::wrappers::ReceiverStream;
 use wire::etcdserverpb as pb;
 
@@ -23,7 +24,9 @@ pub async fn once(client: &Client, id: i64) -> Result<pb::LeaseKeepAliveResponse
     let options = client.options(Retry::Once, None);
     loop {
         let result = async {
-            let requests = tokio_stream::once(pb::LeaseKeepAliveRequest { id });
+            // etcd's gRPC proxy cancels a stream whose client has stopped sending.
+            let requests =
+                tokio_stream::once(pb::LeaseKeepAliveRequest { id }).chain(tokio_stream::pending());
             let mut answers = both_streams(client.any(), PATH, requests, false, &options).await?;
             let answer: Option<pb::LeaseKeepAliveResponse> = next(&mut answers, None).await?;
             answer.ok_or_else(|| RpcError::unavailable("EOF"))

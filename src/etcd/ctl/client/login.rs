@@ -26,6 +26,7 @@ const NOT_ENABLED: &str = "etcdserver: authentication is not enabled";
 /// A user with a password, and the token that the server gave for them.
 #[derive(Debug)]
 pub struct Login {
+    /// Empty if the token was given with `--auth-jwt-token`; it is then never replaced.
     name: String,
     password: String,
     /// Empty before the first login, and while authentication is not enabled.
@@ -64,6 +65,14 @@ impl Login {
 /// The user of `--user` and `--password`; asks for the password on the terminal when
 /// the command line has none.
 pub fn from_flags(flags: &FlagSet) -> Result<Option<Arc<Login>>, Exit> {
+    let token = flags.text("auth-jwt-token");
+    if !token.is_empty() {
+        return Ok(Some(Arc::new(Login {
+            name: String::new(),
+            password: String::new(),
+            token: Mutex::new(token.to_owned()),
+        })));
+    }
     read(flags.text("user"), flags.text("password"), "Password: ")
 }
 
@@ -90,7 +99,7 @@ pub fn log_in<'a>(
     options: &'a CallOptions,
 ) -> Pin<Box<dyn Future<Output = Result<(), RpcError>> + Send + 'a>> {
     Box::pin(async move {
-        let Some(login) = balancer.login() else {
+        let Some(login) = balancer.login().filter(|login| !login.name.is_empty()) else {
             return Ok(());
         };
         let request = pb::AuthenticateRequest {
@@ -118,9 +127,10 @@ pub async fn log_in_again(balancer: &Balancer, options: &CallOptions) -> Result<
 
 /// Whether retrying with a new token may help. A client without a user retries unchanged if the
 /// auth revision has changed.
-pub fn may_help(error: &RpcError, has_user: bool) -> bool {
+pub fn may_help(error: &RpcError, login: Option<&Login>) -> bool {
     match error.message.as_str() {
-        "etcdserver: user name is empty" => has_user,
+        _ if login.is_some_and(|login| login.name.is_empty()) => false,
+        "etcdserver: user name is empty" => login.is_some(),
         "etcdserver: invalid auth token" | "etcdserver: revision of auth store is old" => true,
         _ => false,
     }

@@ -24,7 +24,7 @@ use crate::flags::Invocation;
 
 pub use balancer::Balancer;
 pub use call::{CallOptions, Retry, both_streams, next, server_stream, unary};
-pub use discovery::find_endpoints;
+pub use discovery::{client_records, find_endpoints};
 pub use error::RpcError;
 use login::Login;
 use tls::Credentials;
@@ -33,6 +33,9 @@ pub use watch::{WatchEvent, Watcher};
 
 /// Name of the logger of most commands.
 pub const LOGGER: &str = "etcd-client";
+
+/// `defaultMaxCallSendMsgSize` of clientv3.
+const MAX_REQUEST_BYTES: usize = 2 * 1024 * 1024;
 
 /// How to reach a cluster.
 #[derive(Clone)]
@@ -50,6 +53,10 @@ pub struct Config {
     pub login: Option<Arc<Login>>,
     /// How long logging in may take; zero for no limit.
     pub dial_timeout: Duration,
+    /// The largest request to send.
+    pub max_request_bytes: usize,
+    /// The largest response to accept.
+    pub max_response_bytes: usize,
     /// Name of the logger of warnings.
     pub logger: &'static str,
 }
@@ -119,12 +126,14 @@ impl Client {
         Q: prost::Message + Clone + 'static,
         R: prost::Message + Default + 'static,
     {
-        login::log_in(&self.balancer, &self.login_options())
-            .await
-            .map_err(|source| AskError::LogIn {
-                endpoint: endpoint.to_owned(),
-                source,
-            })?;
+        if !etcd_line::since_3_6() {
+            login::log_in(&self.balancer, &self.login_options())
+                .await
+                .map_err(|source| AskError::LogIn {
+                    endpoint: endpoint.to_owned(),
+                    source,
+                })?;
+        }
         let only = Balancer::new(&self.config, std::slice::from_ref(&endpoint.to_owned()))?;
         Ok(call::unary(&only, path, request, options).await?)
     }
@@ -208,12 +217,18 @@ pub fn config_with(
     tls: Wanted,
 ) -> Result<Config, Exit> {
     let parsed = &invocation.parsed;
+    let limit = |flag, default| match parsed.int(flag) {
+        ..=0 => default,
+        bytes => bytes as usize,
+    };
     Ok(Config {
         endpoints,
         keepalive_time: nanos(parsed.duration("keepalive-time")),
         keepalive_timeout: nanos(parsed.duration("keepalive-timeout")),
         dial_timeout: nanos(parsed.duration("dial-timeout")),
         credentials: tls.read()?,
+        max_request_bytes: limit("max-request-bytes", MAX_REQUEST_BYTES),
+        max_response_bytes: limit("max-recv-bytes", usize::MAX),
         login,
         logger: LOGGER,
     })

@@ -22,20 +22,15 @@ pub const fn about(shell: &str) -> &'static str {
     }
 }
 
-/// `etcdctl completion …`.
-pub fn etcdctl(invocation: &mut Invocation) -> Outcome {
-    print(invocation, "etcdctl")
-}
-
-/// `etcdutl completion …`.
-pub fn etcdutl(invocation: &mut Invocation) -> Outcome {
-    print(invocation, "etcdutl")
-}
-
-fn print(invocation: &Invocation, program: &str) -> Outcome {
-    let shell = invocation.path.last().map_or("", |command| command.name);
+/// The command. The shell is a subcommand in 3.5, and an argument later.
+pub fn run(invocation: &mut Invocation) -> Outcome {
+    let program = invocation.path[0].name;
+    let shell = match invocation.path.get(2) {
+        Some(command) => command.name.into(),
+        None => String::from_utf8_lossy(&invocation.args()[0]),
+    };
     let described = !invocation.flag("no-descriptions");
-    match go::completion::script(shell, program, described) {
+    match go::completion::script(&shell, program, described) {
         Some(script) => print::stdout(script.as_bytes()),
         None => Err(Exit::bad_args(format!("no script for {shell}"))),
     }

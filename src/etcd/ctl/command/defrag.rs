@@ -28,16 +28,21 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
         for endpoint in endpoint::endpoints(invocation, client.config()).await? {
             let options = client.options(Retry::Once, Some(client::deadline(invocation)));
             let path = "/etcdserverpb.Maintenance/Defragment";
+            let started = std::time::Instant::now();
             let answer: Result<pb::DefragmentResponse, _> = client
                 .ask_only(&endpoint, path, pb::DefragmentRequest {}, &options)
                 .await;
+            let (took, stop) = match etcd_line::since_3_6() {
+                true => (format!(". took {}", go::duration(started.elapsed())), "."),
+                false => Default::default(),
+            };
             match answer {
                 Ok(_) => print::stdout(
-                    format!("Finished defragmenting etcd member[{endpoint}]\n").as_bytes(),
+                    format!("Finished defragmenting etcd member[{endpoint}]{took}\n").as_bytes(),
                 )?,
                 Err(error) => {
                     failed = true;
-                    tell!("Failed to defragment etcd member[{endpoint}] ({error})");
+                    tell!("Failed to defragment etcd member[{endpoint}]{took}{stop} ({error})");
                 }
             }
         }
@@ -52,7 +57,11 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
 /// `etcdutl defrag`.
 pub fn offline(invocation: &mut Invocation) -> Outcome {
     let data_dir = invocation.text("data-dir");
-    snapshot::defragment(Path::new(data_dir)).map_err(|error| {
+    let file = crate::etcdutl::database_file(Path::new(data_dir));
+    let done = super::utl::await_database(invocation, &file).and_then(|()| {
+        snapshot::defragment(Path::new(data_dir)).map_err(|error| Exit::error(error.to_string()))
+    });
+    done.map_err(|error| {
         Exit::error(format!(
             "Failed to defragment etcd data[{data_dir}] ({error})"
         ))

@@ -40,9 +40,7 @@ pub fn request(parsed: &FlagSet) -> Result<pb::DeleteRangeRequest, Exit> {
         }
         Some(end) => {
             if !parsed.boolean("range") {
-                tell!(
-                    "In etcd v3.6, the operation will be suspended for a few seconds to provide the user time to verify range."
-                );
+                warn_of_range(&args[0], end);
             }
             (args[0].clone(), end.clone())
         }
@@ -55,4 +53,18 @@ pub fn request(parsed: &FlagSet) -> Result<pb::DeleteRangeRequest, Exit> {
         range_end: range_end.into(),
         prev_kv: parsed.boolean("prev-kv"),
     })
+}
+
+fn warn_of_range(key: &[u8], end: &[u8]) {
+    if etcd_line::since_3_6() {
+        let (key, end) = (go::quote(key), go::quote(end));
+        tell!(
+            "Warning: Keys between {key} and {end} will be deleted. Please interrupt the command within next 2 seconds to cancel. You can provide `--range` flag to avoid the delay."
+        );
+        std::thread::sleep(std::time::Duration::from_secs(2));
+    } else {
+        tell!(
+            "In etcd v3.6, the operation will be suspended for a few seconds to provide the user time to verify range."
+        );
+    }
 }

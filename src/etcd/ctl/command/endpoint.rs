@@ -178,13 +178,14 @@ pub async fn endpoints(invocation: &Invocation, config: &Config) -> Result<Vec<S
     if !invocation.flag("cluster") {
         return Ok(invocation.parsed.list("endpoints").to_vec());
     }
-    let client = Client::new(Config {
+    let client = Client::logged_in(Config {
         logger: client::LOGGER,
         endpoints: client::endpoints(invocation)?,
-        // Listing members needs no authentication.
-        login: None,
+        // Listing members needs no authentication in 3.5.
+        login: config.login.clone().filter(|_| etcd_line::since_3_6()),
         ..config.clone()
     })
+    .await
     .map_err(|exit| Exit::error(exit.to_string()))?;
     let options = client.options(Retry::Repeatable, Some(client::deadline(invocation)));
     let request = pb::MemberListRequest { linearizable: true };

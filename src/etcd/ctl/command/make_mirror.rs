@@ -35,6 +35,11 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
             to: &destination,
             keys,
             copied: &copied,
+            first_revision: invocation.int("rev"),
+            max_txn_ops: match invocation.uint("max-txn-ops") {
+                0 => usize::MAX,
+                limit => limit as usize,
+            },
         };
         tokio::select! {
             result = mirror.run() => Err(match result {
@@ -113,12 +118,18 @@ struct Mirror<'a> {
     to: &'a Client,
     keys: Keys,
     copied: &'a Cell<u64>,
+    /// Above 1, only the changes from this revision on are copied.
+    first_revision: i64,
+    max_txn_ops: usize,
 }
 
 impl Mirror<'_> {
     /// Copies the existing keys, then follows changes. Returns the reason why the watch ended.
     async fn run(&self) -> Result<String, RpcError> {
-        let revision = self.copy_all().await?;
+        let revision = match self.first_revision {
+            ..=1 => self.copy_all().await?,
+            first => first - 1,
+        };
         self.follow(revision).await
     }
 
@@ -194,7 +205,9 @@ impl Mirror<'_> {
             }
             let at = |event: &Event| event.kv.as_ref().map_or(0, |kv| kv.mod_revision);
             for events in response.events.chunk_by(|a, b| at(a) == at(b)) {
-                self.apply(events).await?;
+                for events in events.chunks(self.max_txn_ops) {
+                    self.apply(events).await?;
+                }
             }
         }
         Ok("the watch on the source cluster ended".into())

@@ -13,9 +13,11 @@ use go::{quote, strconv};
 
 /// `member list`.
 pub fn list(invocation: &mut Invocation) -> Outcome {
+    let linearizable =
+        !(etcd_line::since_3_6() && super::get::is_serializable(&invocation.parsed)?);
     let session = Session::open(invocation)?;
     block_on(async {
-        let request = pb::MemberListRequest { linearizable: true };
+        let request = pb::MemberListRequest { linearizable };
         let response: pb::MemberListResponse = session
             .ask(
                 "/etcdserverpb.Cluster/MemberList",
@@ -58,12 +60,18 @@ pub fn add(invocation: &mut Invocation) -> Outcome {
             .map_err(failed)?;
         let header = response.header.unwrap_or_default();
         let added = response.member.clone().unwrap_or_default();
+        let role = if added.is_learner && etcd_line::since_3_6() {
+            " as learner"
+        } else {
+            ""
+        };
         session.show(&Sentence {
             text: format!(
-                "Member {:16x} added to cluster {:16x}",
+                "Member {:16x} added{role} to cluster {:16x}",
                 added.id, header.cluster_id
             ),
             json: json::members(
+                session.printer.style.hex,
                 response.header.as_ref(),
                 response.member.as_ref(),
                 &response.members,
@@ -117,7 +125,12 @@ pub fn remove(invocation: &mut Invocation) -> Outcome {
                 "Member {id:16x} removed from cluster {:16x}",
                 header.cluster_id
             ),
-            json: json::members(response.header.as_ref(), None, &response.members),
+            json: json::members(
+                session.printer.style.hex,
+                response.header.as_ref(),
+                None,
+                &response.members,
+            ),
             protobuf: Some(response.encode_to_vec()),
             fields: None,
         })
@@ -142,7 +155,12 @@ pub fn update(invocation: &mut Invocation) -> Outcome {
                 "Member {id:16x} updated in cluster {:16x}",
                 header.cluster_id
             ),
-            json: json::members(response.header.as_ref(), None, &response.members),
+            json: json::members(
+                session.printer.style.hex,
+                response.header.as_ref(),
+                None,
+                &response.members,
+            ),
             protobuf: Some(response.encode_to_vec()),
             fields: None,
         })
@@ -169,7 +187,12 @@ pub fn promote(invocation: &mut Invocation) -> Outcome {
                 "Member {id:16x} promoted in cluster {:16x}",
                 header.cluster_id
             ),
-            json: json::members(response.header.as_ref(), None, &response.members),
+            json: json::members(
+                session.printer.style.hex,
+                response.header.as_ref(),
+                None,
+                &response.members,
+            ),
             protobuf: Some(response.encode_to_vec()),
             fields: None,
         })

@@ -7,6 +7,7 @@ pub mod compaction;
 pub mod completion;
 pub mod defrag;
 pub mod del;
+pub mod downgrade;
 pub mod elect;
 pub mod endpoint;
 pub mod get;
@@ -43,6 +44,12 @@ pub fn help(invocation: &mut Invocation) -> Outcome {
 /// `etcdutl help`.
 pub fn help_utl(invocation: &mut Invocation) -> Outcome {
     flags::help_command(&tables::ETCDUTL, invocation)
+}
+
+/// `etcdctl options`.
+pub fn options(invocation: &mut Invocation) -> Outcome {
+    let flags = flags::flag_usages(&invocation.inherited(), "");
+    crate::print::stdout(format!("All commands take these flags:\n\n{flags}\n").as_bytes())
 }
 
 /// The client and printer of an online command.

@@ -12,7 +12,14 @@ use crate::snapshot::{self, RestoreOptions, StatusFormat};
 /// `etcdctl snapshot save`.
 pub fn save(invocation: &mut Invocation) -> Outcome {
     let [file] = invocation.args() else {
-        return Err(Exit::bad_args("snapshot save expects one argument"));
+        let name = if etcd_line::since_3_6() {
+            " <filename>"
+        } else {
+            ""
+        };
+        return Err(Exit::bad_args(format!(
+            "snapshot save expects one argument{name}"
+        )));
     };
     let file = path(file);
     let (config, _) = configure(invocation, &[])?;
@@ -21,7 +28,7 @@ pub fn save(invocation: &mut Invocation) -> Outcome {
         .parsed
         .changed("command-timeout")
         .then(|| client::deadline(invocation));
-    block_on(async {
+    let version = block_on(async {
         let config = Config {
             logger: "client",
             ..config
@@ -30,7 +37,11 @@ pub fn save(invocation: &mut Invocation) -> Outcome {
             .await
             .map_err(|error| Exit::new(code::INTERRUPTED, error.to_string()))
     })?;
-    print::stdout(format!("Snapshot saved at {}\n", file.display()).as_bytes())
+    let mut text = format!("Snapshot saved at {}\n", file.display());
+    if etcd_line::since_3_6() && !version.is_empty() {
+        text += &format!("Server version {version}\n");
+    }
+    print::stdout(text.as_bytes())
 }
 
 /// `etcdutl snapshot save`, which only refers the user to `etcdctl`.
@@ -53,6 +64,11 @@ pub fn status(invocation: &mut Invocation) -> Outcome {
             "snapshot status requires exactly one argument",
         ));
     };
+    if etcd_line::since_3_6()
+        && let Err(error) = std::fs::metadata(path(file))
+    {
+        return Err(Exit::error(go::os::path_error("stat", &path(file), &error)));
+    }
     let format = StatusFormat::parse(invocation.text("write-out"))?;
     let status = snapshot::status(&path(file)).map_err(|error| Exit::error(error.to_string()))?;
     print::stdout(status.show(format)?.as_bytes())

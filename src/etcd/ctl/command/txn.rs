@@ -136,7 +136,12 @@ fn parse_compare(line: &[u8]) -> Result<pb::Compare, Exit> {
             CompareTarget::Value,
             TargetUnion::Value(parts.value.clone().into()),
         ),
-        // Google's etcdctl crashes on any lease compare; we parse a number.
+        "lease" if etcd_line::since_3_6() => {
+            let id = go::strconv::parse_i64(&parts.value, 16)
+                .map_err(|_| invalid(format!("invalid txn compare request: {shown}")))?;
+            (CompareTarget::Lease, TargetUnion::Lease(id))
+        }
+        // etcdctl 3.5 crashes on any lease compare; we parse a number.
         "lease" => (CompareTarget::Lease, TargetUnion::Lease(number()?)),
         other => {
             return Err(invalid(format!(

@@ -3,14 +3,10 @@
 use crate::exit::Outcome;
 use crate::flags::Invocation;
 use crate::print;
-use crate::version::{API, ETCD};
 
-/// `etcdctl version`.
-pub fn etcdctl(_: &mut Invocation) -> Outcome {
-    print::stdout(format!("etcdctl version: {ETCD}\nAPI version: {API}\n").as_bytes())
-}
-
-/// `etcdutl version`.
-pub fn etcdutl(_: &mut Invocation) -> Outcome {
-    print::stdout(format!("etcdutl version: {ETCD}\nAPI version: {API}\n").as_bytes())
+/// The command of both programs.
+pub fn run(invocation: &mut Invocation) -> Outcome {
+    let (program, line) = (invocation.path[0].name, etcd_line::Line::current());
+    let (version, api) = (line.version(), line.name());
+    print::stdout(format!("{program} version: {version}\nAPI version: {api}\n").as_bytes())
 }

@@ -1,6 +1,6 @@
-//! `etcdutl migrate` of etcd 3.6: migrates between the storage versions 3.5 and 3.6. The only
-//! difference between the two is the key `storageVersion` of the bucket `meta`
-//! (`server/storage/schema/schema.go` of 3.6).
+//! `etcdutl migrate`: changes the storage version. The only difference between 3.5, 3.6 and 3.7
+//! is the key `storageVersion` of the bucket `meta` (`server/storage/schema/schema.go`). The real
+//! 3.5 has no such command; ours behaves like that of 3.6.
 
 use std::path::Path;
 
@@ -92,7 +92,9 @@ pub fn migrate(data_dir: &Path, target: Version, force: bool) -> Result<(), Offl
         tell("storage version up-to-date", &fields);
         return Ok(());
     }
-    if let Err(error) = possible(data_dir, current, target) {
+    let checked = possible(data_dir, current, target);
+    let forced = checked.is_err();
+    if let Err(error) = checked {
         if !force {
             return Err(error);
         }
@@ -110,9 +112,38 @@ pub fn migrate(data_dir: &Path, target: Version, force: bool) -> Result<(), Offl
     }
     tx.commit().map_err(&failed)?;
     db.close().map_err(&failed)?;
-    let fields = [Field::text("new-storage-version", &format!("{target}.0"))];
-    tell("updated storage version", &fields);
+    log_change(current, target, forced);
     Ok(())
+}
+
+fn log_change(mut at: Version, target: Version, forced: bool) {
+    const CALLER: &str = "etcdutl/migrate_command.go:169";
+    if forced && target < Version::V3_6 {
+        return console(
+            Level::Warn,
+            CALLER,
+            "forcefully cleared storage version",
+            &[],
+        );
+    }
+    if forced {
+        let fields = [Field::text("storage-version", &target.to_string())];
+        return console(
+            Level::Warn,
+            CALLER,
+            "forcefully set storage version",
+            &fields,
+        );
+    }
+    while at != target {
+        at.minor = if at < target {
+            at.minor + 1
+        } else {
+            at.minor - 1
+        };
+        let fields = [Field::text("new-storage-version", &format!("{at}.0"))];
+        tell("updated storage version", &fields);
+    }
 }
 
 fn tell(message: &str, fields: &[Field]) {
@@ -142,14 +173,20 @@ fn possible(data_dir: &Path, current: Version, target: Version) -> Result<(), Of
             "cannot create migration plan: changing major storage version is not supported".into(),
         ));
     }
-    for version in [current, target] {
-        if version > Version::V3_6 {
+    let (major, minor) = etcd_line::Line::current().numbers();
+    let newest = Version { major, minor }.max(Version::V3_6);
+    let first_unknown = Version {
+        major,
+        minor: newest.minor + 1,
+    };
+    for version in [current, target.min(first_unknown)] {
+        if version > newest {
             return Err(OfflineError::Other(format!(
                 "cannot create migration plan: version \"{version}.0\" is not supported"
             )));
         }
     }
-    if target < current && log_has_downgrade_entries(data_dir)? {
+    if target < Version::V3_6 && log_has_downgrade_entries(data_dir)? {
         return Err(OfflineError::Other(format!(
             "cannot downgrade storage, WAL contains newer entries, as the target version ({target}.0) is lower than the version (3.6.0) detected from WAL logs"
         )));

@@ -78,7 +78,7 @@ fn wal_dir(data_dir: &Path) -> PathBuf {
 }
 
 /// `DIR/member/snap/db`.
-fn database_file(data_dir: &Path) -> PathBuf {
+pub fn database_file(data_dir: &Path) -> PathBuf {
     snap_dir(data_dir).join("db")
 }
 
@@ -92,4 +92,18 @@ fn open(path: &Path, read_only: bool) -> Result<Db, OfflineError> {
         ..Options::default()
     };
     Db::open(path, options).map_err(OfflineError::database(path))
+}
+
+/// Waits until no member uses a database; without a timeout, forever.
+pub fn await_lock(path: &Path, lock_timeout: Option<Duration>) -> Result<(), OfflineError> {
+    let options = Options {
+        read_only: true,
+        lock_timeout,
+        ..Options::default()
+    };
+    match Db::open(path, options) {
+        Err(bolt::Error::LockTimeout { .. }) => Err(OfflineError::InUse(path.to_owned())),
+        // The command reports any other problem.
+        _ => Ok(()),
+    }
 }

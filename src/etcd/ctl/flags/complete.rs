@@ -27,7 +27,7 @@ fn complete(program: &'static Program, before: &[Vec<u8>], last: &[u8]) -> Answe
     let mut parsed = flag_set(&path);
     match completion::request(command.name, &mut parsed, &rest, &last) {
         Request::Answered(answer) => return answer,
-        Request::Value { .. } => return Answer::of(Vec::new(), Directive::Default),
+        Request::Value { flag, .. } => return values(command.name, flag),
         Request::Word => {}
     }
     let required = completion::required_flags(&parsed, &last);
@@ -37,6 +37,12 @@ fn complete(program: &'static Program, before: &[Vec<u8>], last: &[u8]) -> Answe
         answer = children(command, &last);
     }
     answer.candidates.extend(required);
+    if let (Some(valid), true) = (command.one_argument, parsed.args.is_empty()) {
+        let matching = valid.iter().filter(|word| word.starts_with(&*last));
+        answer
+            .candidates
+            .extend(matching.map(|word| ((*word).to_owned(), "")));
+    }
     if command.name == "help" && path.len() == 2 {
         return topics(&program.root, &parsed.args, &last);
     }
@@ -47,6 +53,23 @@ fn complete(program: &'static Program, before: &[Vec<u8>], last: &[u8]) -> Answe
         answer.directive = Directive::NoFiles;
     }
     answer
+}
+
+/// The values of a flag, which are offered since 3.6.
+fn values(command: &str, flag: &str) -> Answer {
+    let words = match (command, flag) {
+        _ if !etcd_line::since_3_6() => "",
+        (_, "write-out") => "fields json protobuf simple table",
+        ("get", "consistency") => "l s",
+        ("get", "order") => "ASCEND DESCEND",
+        ("get", "sort-by") => "CREATE KEY MODIFY VALUE VERSION",
+        ("perf", "load") => "small medium large xLarge",
+        _ => "",
+    };
+    Answer::words(
+        words.split_whitespace().map(str::to_owned),
+        Directive::Default,
+    )
 }
 
 fn children(command: &'static Command, start: &str) -> Answer {

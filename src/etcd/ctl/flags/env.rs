@@ -40,7 +40,8 @@ pub fn apply(
     let logger = Json::new("");
     for (name, value) in std::env::vars_os() {
         let shown = name.to_string_lossy();
-        if used.iter().any(|u| *u == shown) || shown == format!("{prefix}_API") {
+        let selects_api = shown == format!("{prefix}_API") && !etcd_line::since_3_6();
+        if selects_api || used.iter().any(|u| *u == shown) {
             continue;
         }
         if shadowed.iter().any(|s| *s == shown) {

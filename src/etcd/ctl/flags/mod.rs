@@ -20,6 +20,7 @@ use crate::exit::{Exit, Outcome};
 pub use go::pflag::{Flag, FlagSet, Kind};
 
 /// A command and its subcommands.
+#[derive(Clone, Copy)]
 pub struct Command {
     /// The command's name.
     pub name: &'static str,
@@ -38,6 +39,8 @@ pub struct Command {
     pub children: &'static [Command],
     /// What it does; `None` shows the help.
     pub run: Option<fn(&mut Invocation) -> Outcome>,
+    /// Set if it takes exactly one argument: the valid ones, or empty for any.
+    pub one_argument: Option<&'static [&'static str]>,
     /// Works, but isn't listed.
     pub hidden: bool,
     /// The usage line ends without `[flags]`.
@@ -58,6 +61,7 @@ impl Command {
             persistent: &[],
             children: &[],
             run: None,
+            one_argument: None,
             hidden: false,
             no_flags_in_usage: false,
             deprecated: "",
@@ -72,6 +76,9 @@ pub enum HelpStyle {
     Etcdctl,
     /// Cobra's default layout, on standard error after a usage error.
     Cobra,
+    /// Cobra's layout without the global flags, with headings and the space-separated names of the
+    /// commands under each.
+    Grouped(&'static [(&'static str, &'static str)]),
 }
 
 /// A program's commands and help style.
@@ -160,7 +167,7 @@ fn dispatch(program: &'static Program, words: Vec<Vec<u8>>) -> Outcome {
     let (path, rest) = find::find(&program.root, args).map_err(|message| {
         tell!("Error: {message}");
         tell!("Run '{} --help' for usage.", program.root.name);
-        Exit::error(message)
+        reported(program, message)
     })?;
     let command = *path.last().expect("a path holds at least the root");
     let failed = |message: String| {
@@ -170,9 +177,9 @@ fn dispatch(program: &'static Program, words: Vec<Vec<u8>>) -> Outcome {
                 print_stdout(&usage_ctl::usage(&path));
                 tell!("");
             }
-            HelpStyle::Cobra => tell!("{}", usage_utl::usage(&path)),
+            style => tell!("{}", usage_utl::usage(style, &path)),
         }
-        Exit::error(message)
+        reported(program, message)
     };
     if !command.deprecated.is_empty() {
         tell!(
@@ -189,12 +196,34 @@ fn dispatch(program: &'static Program, words: Vec<Vec<u8>>) -> Outcome {
             return Ok(());
         }
     };
+    check_arguments(&path, &parsed.args).map_err(failed)?;
     go::cobra::check_required(&parsed).map_err(failed)?;
     run(&mut Invocation {
         path,
         parsed,
         words,
     })
+}
+
+/// The exit after a usage error was printed. All but etcdctl 3.6 and later print it again.
+fn reported(program: &Program, message: String) -> Exit {
+    if etcd_line::since_3_6() && program.style != HelpStyle::Cobra {
+        return Exit::silent(crate::exit::code::ERROR);
+    }
+    Exit::error(message)
+}
+
+fn check_arguments(path: &[&'static Command], args: &[Vec<u8>]) -> Result<(), String> {
+    match (path[path.len() - 1].one_argument, args) {
+        (None, _) | (Some([]), [_]) => Ok(()),
+        (Some(valid), [given]) if valid.iter().any(|word| word.as_bytes() == given) => Ok(()),
+        (_, [given]) => Err(format!(
+            "invalid argument {} for {:?}",
+            go::quote(given),
+            command_path(path)
+        )),
+        _ => Err(format!("accepts 1 arg(s), received {}", args.len())),
+    }
 }
 
 /// The help of a command, found by its words below the root; the root's when
@@ -223,7 +252,19 @@ pub fn help_command(program: &'static Program, invocation: &Invocation) -> Outco
 fn usage(style: HelpStyle, path: &[&'static Command]) -> String {
     match style {
         HelpStyle::Etcdctl => usage_ctl::usage(path),
-        HelpStyle::Cobra => usage_utl::usage(path),
+        HelpStyle::Cobra => usage_utl::usage(style, path),
+        HelpStyle::Grouped(_) => {
+            let command = path[path.len() - 1];
+            let about = match command.long {
+                "" => command.about,
+                long => long,
+            };
+            format!(
+                "{}\n\n{}Use \"etcdctl options\" to list the flags that all commands take.\n",
+                about.replace("PROGRAM", path[0].name),
+                usage_utl::usage(style, path)
+            )
+        }
     }
 }
 
@@ -299,3 +340,4 @@ pub fn parse_line(
 }
 
 pub use env::variable;
+pub use usage_utl::flag_usages;

@@ -1,7 +1,7 @@
 //! `etcdctl`'s help: the layout of `pkg/cobrautl/help.go`.
 
 use super::{Command, Flag, Kind, command_path, global_flags, listed, local_flags, use_line};
-use crate::version;
+
 use go::{quote, tabwriter};
 
 /// The help of the command at the end of `path`.
@@ -17,12 +17,12 @@ pub fn usage(path: &[&'static Command]) -> String {
         use_line(path)
     );
     if path.len() == 1 {
-        text.push_str(&format!("\nVERSION:\n\t{}\n", version::ETCD));
+        text.push_str(&format!("\nVERSION:\n\t{}\n", etcd_line::version()));
     }
     if !command.children.is_empty() {
         text.push_str(&format!(
             "\nAPI VERSION:\n\t{}\n\n\nCOMMANDS:\n",
-            version::API
+            etcd_line::Line::current().name()
         ));
         list_commands(command, "", &mut text);
     }
@@ -42,6 +42,11 @@ pub fn usage(path: &[&'static Command]) -> String {
         list_flags(&global, &label, &mut text);
     }
     text.push('\n');
+    if etcd_line::since_3_6() {
+        text = text
+            .replace("\n\t", "\n  ")
+            .replace("\n\nCOMMANDS", "\nCOMMANDS");
+    }
     tabwriter::Layout::tabs(0, 1).format(&text)
 }
 

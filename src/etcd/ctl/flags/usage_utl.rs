@@ -1,13 +1,15 @@
-//! Cobra's own help, which `etcdutl` uses.
+//! Cobra's own help, which `etcdutl` uses, and `etcdctl` since 3.7.
 
-use super::{Command, Flag, Kind, command_path, global_flags, listed, local_flags, use_line};
+use super::{
+    Command, Flag, HelpStyle, Kind, command_path, global_flags, listed, local_flags, use_line,
+};
 use go::quote;
 
 /// Columns that names of commands are padded to at least.
 const NAME_PADDING: usize = 11;
 
 /// The help of the command at the end of `path`.
-pub fn usage(path: &[&'static Command]) -> String {
+pub fn usage(style: HelpStyle, path: &[&'static Command]) -> String {
     let command = path[path.len() - 1];
     let listed = listed(command);
     let mut text = String::from("Usage:");
@@ -15,24 +17,34 @@ pub fn usage(path: &[&'static Command]) -> String {
         text.push_str(&format!("\n  {}", use_line(path)));
     }
     if !listed.is_empty() {
-        text.push_str(&format!(
-            "\n  {} [command]\n\nAvailable Commands:",
-            command_path(path)
-        ));
+        text.push_str(&format!("\n  {} [command]", command_path(path)));
         let width = listed
             .iter()
             .map(|c| c.name.len())
             .max()
             .unwrap_or(0)
             .max(NAME_PADDING);
-        for child in &listed {
-            text.push_str(&format!("\n  {:width$} {}", child.name, child.about));
+        let groups = match style {
+            HelpStyle::Grouped(groups) if path.len() == 1 => groups,
+            _ => &[("Available Commands:", "")],
+        };
+        for (heading, names) in groups {
+            text.push_str(&format!("\n\n{heading}"));
+            for child in &listed {
+                if names.is_empty() || names.split(' ').any(|name| name == child.name) {
+                    text.push_str(&format!("\n  {:width$} {}", child.name, child.about));
+                }
+            }
         }
     }
     let label = format!("help for {}", command.name);
-    text.push_str("\n\nFlags:\n");
-    text.push_str(&flag_usages(&local_flags(path), &label));
-    let global = global_flags(path);
+    let shown = &path[usize::from(style != HelpStyle::Cobra)..];
+    let mut global = Vec::new();
+    if !shown.is_empty() {
+        text.push_str("\n\nFlags:\n");
+        text.push_str(&flag_usages(&local_flags(shown), &label));
+        global = global_flags(shown);
+    }
     if !global.is_empty() {
         text.push_str("\n\nGlobal Flags:\n");
         text.push_str(&flag_usages(&global, &label));
@@ -47,7 +59,8 @@ pub fn usage(path: &[&'static Command]) -> String {
     text
 }
 
-fn flag_usages(flags: &[&'static Flag], help: &str) -> String {
+/// One aligned line per flag; `help` describes `--help`.
+pub fn flag_usages(flags: &[&'static Flag], help: &str) -> String {
     let heads: Vec<String> = flags
         .iter()
         .map(|flag| {
@@ -77,6 +90,7 @@ fn default_note(flag: &Flag) -> String {
     match (flag.kind, flag.default) {
         (Kind::Bool, "false") | (Kind::Int | Kind::Uint, "0") | (_, "") => String::new(),
         (Kind::Text, default) => format!(" (default {})", quote(default.as_bytes())),
+        (Kind::List, default) => format!(" (default [{default}])"),
         (_, default) => format!(" (default {default})"),
     }
 }

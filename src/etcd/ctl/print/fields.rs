@@ -1,5 +1,6 @@
 //! The `fields` output format, with one field per line: `"Key" : "a"`.
 
+use etcd_line::since_3_6;
 use wire::etcdserverpb as pb;
 use wire::etcdserverpb::response_op::Response as Op;
 use wire::mvccpb::KeyValue;
@@ -20,7 +21,9 @@ fn quoted(out: &mut Vec<u8>, name: &str, value: impl AsRef<[u8]>) {
 pub fn header(header: &pb::ResponseHeader, out: &mut Vec<u8>) {
     plain(out, "ClusterID", header.cluster_id);
     plain(out, "MemberID", header.member_id);
-    plain(out, "Revision", header.revision);
+    if header.revision > 0 || !since_3_6() {
+        plain(out, "Revision", header.revision);
+    }
     plain(out, "RaftTerm", header.raft_term);
 }
 
@@ -189,14 +192,28 @@ pub fn status(lines: &[EndpointStatus], out: &mut Vec<u8>) {
         let response = &line.response;
         head(response.header.as_ref(), out);
         quoted(out, "Version", &response.version);
+        if since_3_6() {
+            quoted(out, "StorageVersion", &response.storage_version);
+        }
         plain(out, "DBSize", response.db_size);
+        if since_3_6() {
+            plain(out, "DBSizeInUse", response.db_size_in_use);
+            plain(out, "DBSizeQuota", response.db_size_quota);
+        }
         plain(out, "Leader", response.leader);
         plain(out, "IsLearner", response.is_learner);
         plain(out, "RaftIndex", response.raft_index);
-        plain(out, "RaftTerm", response.raft_term);
+        if !since_3_6() {
+            plain(out, "RaftTerm", response.raft_term);
+        }
         plain(out, "RaftAppliedIndex", response.raft_applied_index);
         plain(out, "Errors", format!("[{}]", response.errors.join(" ")));
         quoted(out, "Endpoint", &line.endpoint);
+        if since_3_6() {
+            let downgrade = response.downgrade_info.clone().unwrap_or_default();
+            quoted(out, "DowngradeTargetVersion", &downgrade.target_version);
+            plain(out, "DowngradeEnabled", downgrade.enabled);
+        }
         out.push(b'\n');
     }
 }
@@ -207,6 +224,9 @@ pub fn hashes(lines: &[EndpointHash], out: &mut Vec<u8>) {
         head(line.response.header.as_ref(), out);
         quoted(out, "Endpoint", &line.endpoint);
         plain(out, "Hash", line.response.hash);
+        if since_3_6() {
+            plain(out, "HashRevision", line.response.hash_revision);
+        }
         out.push(b'\n');
     }
 }
@@ -219,4 +239,22 @@ pub fn alarms(response: &pb::AlarmResponse, out: &mut Vec<u8>) {
         plain(out, "AlarmType", alarm.alarm().as_str_name());
         out.push(b'\n');
     }
+}
+
+/// Rewrites the IDs in finished output for `--hex`. Those of leases are padded to 16 digits.
+pub fn with_hex_ids(output: &[u8]) -> Vec<u8> {
+    let text = String::from_utf8_lossy(output);
+    let lists_members = text.contains("\n\"Name\" : ");
+    let mut out = Vec::new();
+    for line in text.split_inclusive('\n') {
+        let (name, value) = line.trim_end().split_once(" : ").unwrap_or_default();
+        let name = name.trim_matches('"');
+        match (name, value.parse::<u64>()) {
+            ("ClusterID" | "MemberID", Ok(id)) => plain(&mut out, name, format!("{id:x}")),
+            ("ID", Ok(id)) if lists_members => plain(&mut out, name, format!("{id:x}")),
+            ("ID" | "Lease" | "PrevLease", Ok(id)) => plain(&mut out, name, format!("{id:016x}")),
+            _ => out.extend_from_slice(line.as_bytes()),
+        }
+    }
+    out
 }

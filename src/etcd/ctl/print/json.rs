@@ -103,9 +103,10 @@ fn event(event: &Event) -> String {
 
 /// `watch`: the client's own type, whose fields have no tags.
 pub fn watch(response: &pb::WatchResponse) -> String {
-    // Responses synthesised by the client have no list; the server's always do.
+    // Responses synthesised by the client have no list, nor do empty ones since 3.7.
     let events = match response.header {
         None => "null".into(),
+        Some(_) if response.events.is_empty() && etcd_line::since_3_7() => "null".into(),
         Some(_) => list(&response.events, event),
     };
     Object::default()
@@ -114,6 +115,11 @@ pub fn watch(response: &pb::WatchResponse) -> String {
         .plain("CompactRevision", response.compact_revision)
         .plain("Canceled", response.canceled)
         .plain("Created", response.created)
+        .option(
+            "CancelReason",
+            etcd_line::since_3_7().then_some(&response.cancel_reason),
+            |reason| string(reason),
+        )
         .end()
 }
 
@@ -156,9 +162,12 @@ pub fn leases(response: &pb::LeaseLeasesResponse) -> String {
     flat(response.header.as_ref()).raw("leases", &leases).end()
 }
 
-fn member(member: &pb::Member) -> String {
-    Object::default()
-        .plain_omit("ID", member.id)
+fn member(member: &pb::Member, hex: bool) -> String {
+    let object = match hex {
+        true => Object::default().text("ID", &format!("{:x}", member.id)),
+        false => Object::default().plain_omit("ID", member.id),
+    };
+    object
         .text_omit("name", &member.name)
         .list_omit("peerURLs", &member.peer_ur_ls, |u| string(u))
         .list_omit("clientURLs", &member.client_ur_ls, |u| string(u))
@@ -166,24 +175,34 @@ fn member(member: &pb::Member) -> String {
         .end()
 }
 
-/// A response with the members of the cluster.
+/// A response with the members of the cluster. `hex` has an effect since 3.7.
 pub fn members(
+    hex: bool,
     header: Option<&pb::ResponseHeader>,
     added: Option<&pb::Member>,
     all: &[pb::Member],
 ) -> String {
-    start(header)
-        .option("member", added, member)
-        .list_omit("members", all, member)
+    let hex = hex && etcd_line::since_3_7();
+    Object::default()
+        .option(
+            "header",
+            header,
+            if hex { hex_header } else { self::header },
+        )
+        .option("member", added, |added| member(added, hex))
+        .list_omit("members", all, |each| member(each, hex))
         .end()
 }
 
-/// `member list`.
-pub fn member_list(response: &pb::MemberListResponse) -> String {
-    members(response.header.as_ref(), None, &response.members)
+fn hex_header(header: &pb::ResponseHeader) -> String {
+    Object::default()
+        .text("cluster_id", &format!("{:x}", header.cluster_id))
+        .text("member_id", &format!("{:x}", header.member_id))
+        .plain("raft_term", header.raft_term)
+        .end()
 }
 
-/// `member list --hex`, whose spelling (`clientURLS`) is the reference's.
+/// `member list --hex` before 3.7.
 pub fn member_list_hex(response: &pb::MemberListResponse) -> String {
     let head = header_of(response.header.as_ref());
     let urls = |urls: &[String]| {
@@ -193,19 +212,19 @@ pub fn member_list_hex(response: &pb::MemberListResponse) -> String {
             list(urls, |u| string(u))
         }
     };
-    let head = Object::default()
-        .text("cluster_id", &format!("{:x}", head.cluster_id))
-        .text("member_id", &format!("{:x}", head.member_id))
-        .plain("raft_term", head.raft_term)
-        .end();
+    let client_urls = if etcd_line::since_3_6() {
+        "clientURLs"
+    } else {
+        "clientURLS"
+    };
     Object::default()
-        .raw("header", &head)
+        .raw("header", &hex_header(&head))
         .list_omit("members", &response.members, |member| {
             Object::default()
                 .text("ID", &format!("{:x}", member.id))
                 .text("name", &member.name)
                 .raw("peerURLs", &urls(&member.peer_ur_ls))
-                .raw("clientURLS", &urls(&member.client_ur_ls))
+                .raw(client_urls, &urls(&member.client_ur_ls))
                 .end()
         })
         .end()
@@ -223,11 +242,19 @@ pub fn health(lines: &[EndpointHealth]) -> String {
     })
 }
 
+/// A list of results per endpoint. Since 3.6, an empty one is a nil slice.
+fn results<T>(lines: &[T], each: impl Fn(&T) -> String) -> String {
+    if lines.is_empty() && etcd_line::since_3_6() {
+        return "null".into();
+    }
+    list(lines, each)
+}
+
 /// `endpoint status`.
 pub fn status(lines: &[EndpointStatus]) -> String {
-    list(lines, |line| {
+    results(lines, |line| {
         let r = &line.response;
-        let status = start(r.header.as_ref())
+        let mut status = start(r.header.as_ref())
             .text_omit("version", &r.version)
             .plain_omit("dbSize", r.db_size)
             .plain_omit("leader", r.leader)
@@ -236,25 +263,37 @@ pub fn status(lines: &[EndpointStatus]) -> String {
             .plain_omit("raftAppliedIndex", r.raft_applied_index)
             .list_omit("errors", &r.errors, |e| string(e))
             .plain_omit("dbSizeInUse", r.db_size_in_use)
-            .plain_omit("isLearner", r.is_learner)
-            .end();
+            .plain_omit("isLearner", r.is_learner);
+        if etcd_line::since_3_6() {
+            status = status
+                .text_omit("storageVersion", &r.storage_version)
+                .plain_omit("dbSizeQuota", r.db_size_quota)
+                .option("downgradeInfo", r.downgrade_info.as_ref(), |info| {
+                    Object::default()
+                        .plain_omit("enabled", info.enabled)
+                        .text_omit("targetVersion", &info.target_version)
+                        .end()
+                });
+        }
         Object::default()
             .text("Endpoint", &line.endpoint)
-            .raw("Status", &status)
+            .raw("Status", &status.end())
             .end()
     })
 }
 
 /// `endpoint hashkv`.
 pub fn hashes(lines: &[EndpointHash]) -> String {
-    list(lines, |line| {
-        let hash = start(line.response.header.as_ref())
+    results(lines, |line| {
+        let mut hash = start(line.response.header.as_ref())
             .plain_omit("hash", line.response.hash)
-            .plain_omit("compact_revision", line.response.compact_revision)
-            .end();
+            .plain_omit("compact_revision", line.response.compact_revision);
+        if etcd_line::since_3_6() {
+            hash = hash.plain_omit("hash_revision", line.response.hash_revision);
+        }
         Object::default()
             .text("Endpoint", &line.endpoint)
-            .raw("HashKV", &hash)
+            .raw("HashKV", &hash.end())
             .end()
     })
 }

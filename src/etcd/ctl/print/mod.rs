@@ -111,6 +111,9 @@ impl Printer {
                 .map(|text| out = text.into_bytes())
                 .is_some(),
         };
+        if self.format == Format::Fields && self.style.hex && etcd_line::since_3_6() {
+            out = fields::with_hex_ids(&out);
+        }
         if !done {
             let text = format!("{} not supported as output format", self.format.name());
             return Err(Exit::new(code::BAD_FEATURE, text));
@@ -287,10 +290,10 @@ impl Show for pb::MemberListResponse {
         true
     }
     fn json(&self, hex: bool) -> Option<String> {
-        Some(if hex {
+        Some(if hex && !etcd_line::since_3_7() {
             json::member_list_hex(self)
         } else {
-            json::member_list(self)
+            json::members(hex, self.header.as_ref(), None, &self.members)
         })
     }
     fn protobuf(&self) -> Option<Vec<u8>> {
@@ -298,6 +301,6 @@ impl Show for pb::MemberListResponse {
     }
     fn table(&self) -> Option<String> {
         let (header, rows) = tables::members(self);
-        Some(crate::table::render(header, &rows))
+        Some(crate::table::render(&header, &rows))
     }
 }

@@ -159,6 +159,9 @@ pub fn alarm(alarm: &pb::AlarmMember) -> String {
         pb::AlarmType::Nospace => text.push_str("alarm:NOSPACE "),
         pb::AlarmType::Corrupt => text.push_str("alarm:CORRUPT "),
     }
+    if etcd_line::since_3_7() {
+        text.pop();
+    }
     text.push('\n');
     text
 }

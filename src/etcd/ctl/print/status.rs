@@ -65,7 +65,7 @@ impl Show for [EndpointHealth] {
     }
     fn table(&self) -> Option<String> {
         let (header, rows) = tables::health(self);
-        Some(table::render(header, &rows))
+        Some(table::render(&header, &rows))
     }
 }
 
@@ -82,7 +82,7 @@ impl Show for [EndpointStatus] {
     }
     fn table(&self) -> Option<String> {
         let (header, rows) = tables::status(self);
-        Some(table::render(header, &rows))
+        Some(table::render(&header, &rows))
     }
 }
 
@@ -99,7 +99,7 @@ impl Show for [EndpointHash] {
     }
     fn table(&self) -> Option<String> {
         let (header, rows) = tables::hashes(self);
-        Some(table::render(header, &rows))
+        Some(table::render(&header, &rows))
     }
 }
 

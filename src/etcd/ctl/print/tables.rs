@@ -1,12 +1,13 @@
 //! Rows that the simple and the table format share.
 
+use etcd_line::Line::{self, V3_5, V3_6};
 use wire::etcdserverpb as pb;
 
 use super::{EndpointHash, EndpointHealth, EndpointStatus, header};
 use go::humanize;
 
 /// Column names and rows.
-pub type Table = (&'static [&'static str], Vec<Vec<String>>);
+pub type Table = (Vec<&'static str>, Vec<Vec<String>>);
 
 /// `member list`.
 pub fn members(response: &pb::MemberListResponse) -> Table {
@@ -25,7 +26,7 @@ pub fn members(response: &pb::MemberListResponse) -> Table {
         ]
     });
     (
-        &[
+        vec![
             "ID",
             "Status",
             "Name",
@@ -47,46 +48,68 @@ pub fn health(lines: &[EndpointHealth]) -> Table {
             line.error.clone(),
         ]
     });
-    (&["endpoint", "health", "took", "error"], rows.collect())
+    (vec!["endpoint", "health", "took", "error"], rows.collect())
 }
 
 /// `endpoint status`.
 pub fn status(lines: &[EndpointStatus]) -> Table {
-    let rows = lines.iter().map(|line| {
-        let response = &line.response;
-        let member = header(response.header.as_ref()).member_id;
+    let cells = |endpoint: &str, status: &pb::StatusResponse| {
+        let member = header(status.header.as_ref()).member_id;
+        let size = |bytes: i64| humanize::bytes(bytes as u64);
+        let used_percent = status.db_size_in_use.saturating_mul(100) / status.db_size.max(1);
+        let downgrade = status.downgrade_info.clone().unwrap_or_default();
         vec![
-            line.endpoint.clone(),
-            format!("{member:x}"),
-            response.version.clone(),
-            humanize::bytes(response.db_size as u64),
-            (response.leader == member).to_string(),
-            response.is_learner.to_string(),
-            response.raft_term.to_string(),
-            response.raft_index.to_string(),
-            response.raft_applied_index.to_string(),
-            response.errors.join(", "),
+            (V3_5, "endpoint", endpoint.to_owned()),
+            (V3_5, "ID", format!("{member:x}")),
+            (V3_5, "version", status.version.clone()),
+            (V3_6, "storage version", status.storage_version.clone()),
+            (V3_5, "db size", size(status.db_size)),
+            (V3_6, "in use", size(status.db_size_in_use)),
+            (
+                V3_6,
+                "percentage not in use",
+                format!("{}%", 100 - used_percent),
+            ),
+            (V3_6, "quota", size(status.db_size_quota)),
+            (V3_5, "is leader", (status.leader == member).to_string()),
+            (V3_5, "is learner", status.is_learner.to_string()),
+            (V3_5, "raft term", status.raft_term.to_string()),
+            (V3_5, "raft index", status.raft_index.to_string()),
+            (
+                V3_5,
+                "raft applied index",
+                status.raft_applied_index.to_string(),
+            ),
+            (V3_5, "errors", status.errors.join(", ")),
+            (V3_6, "downgrade target version", downgrade.target_version),
+            (V3_6, "downgrade enabled", downgrade.enabled.to_string()),
         ]
-    });
-    let header = &[
-        "endpoint",
-        "ID",
-        "version",
-        "db size",
-        "is leader",
-        "is learner",
-        "raft term",
-        "raft index",
-        "raft applied index",
-        "errors",
-    ];
-    (header, rows.collect())
+    };
+    let rows = lines
+        .iter()
+        .map(|line| shown(cells(&line.endpoint, &line.response)).1);
+    (shown(cells("", &Default::default())).0, rows.collect())
 }
 
 /// `endpoint hashkv`.
 pub fn hashes(lines: &[EndpointHash]) -> Table {
+    let cells = |endpoint: &str, response: &pb::HashKvResponse| {
+        vec![
+            (V3_5, "endpoint", endpoint.to_owned()),
+            (V3_5, "hash", response.hash.to_string()),
+            (V3_6, "hash revision", response.hash_revision.to_string()),
+        ]
+    };
     let rows = lines
         .iter()
-        .map(|line| vec![line.endpoint.clone(), line.response.hash.to_string()]);
-    (&["endpoint", "hash"], rows.collect())
+        .map(|line| shown(cells(&line.endpoint, &line.response)).1);
+    (shown(cells("", &Default::default())).0, rows.collect())
+}
+
+/// The names and values of the cells that this release line has.
+fn shown(cells: Vec<(Line, &'static str, String)>) -> (Vec<&'static str>, Vec<String>) {
+    let cells = cells
+        .into_iter()
+        .filter(|(since, ..)| *since <= Line::current());
+    cells.map(|(_, name, value)| (name, value)).unzip()
 }

@@ -284,12 +284,15 @@ fn rewrite(
             mvcc::member_to_json(member).as_bytes(),
         )
         .map_err(SnapshotError::database)?;
-        let fields = [
+        let mut fields = vec![
             Field::text("cluster-id", &format!("{:x}", cluster.id)),
             Field::text("local-member-id", "0"),
             Field::text("added-peer-id", &key),
             Field::texts("added-peer-peer-urls", &member.peer_urls),
         ];
+        if etcd_line::since_3_6() {
+            fields.push(Field::boolean("added-peer-is-learner", false));
+        }
         console(
             Level::Info,
             "membership/cluster.go:421",

@@ -20,12 +20,12 @@ const EEXIST: i32 = 17;
 const PATH: &str = "/etcdserverpb.Maintenance/Snapshot";
 
 /// Fetches a snapshot from the one endpoint of `config`. The file appears only when it is complete
-/// and synced.
+/// and synced. Returns its storage version, which is empty before 3.6.
 pub async fn save(
     config: Config,
     file: &Path,
     deadline: Option<Instant>,
-) -> Result<(), SnapshotError> {
+) -> Result<String, SnapshotError> {
     if config.endpoints.len() != 1 {
         return Err(SnapshotError::Endpoints(config.endpoints));
     }
@@ -44,23 +44,14 @@ pub async fn save(
     );
 
     let started = std::time::Instant::now();
-    let length = fetch(&client, &part, &endpoint, deadline).await?;
+    let (length, version) = fetch(&client, &part, &endpoint, deadline).await?;
     if !has_hash(length) {
         return Err(SnapshotError::NoHash(length));
     }
     part.file
         .sync_all()
         .map_err(|error| SnapshotError::file("sync", &part.path, error))?;
-    log.write(
-        Level::Info,
-        "snapshot/v3_snapshot.go:88",
-        "fetched snapshot",
-        &[
-            Field::text("endpoint", &endpoint),
-            Field::text("size", &humanize::bytes(length)),
-            Field::text("took", &humanize::ago(started.elapsed())),
-        ],
-    );
+    log_fetched(&endpoint, length, started.elapsed(), &version);
     // Go refuses to rename over a directory before the system does.
     let renamed = match file.is_dir() {
         true => Err(std::io::Error::from_raw_os_error(EEXIST)),
@@ -77,16 +68,35 @@ pub async fn save(
         "saved",
         &[Field::text("path", &file.display().to_string())],
     );
-    Ok(())
+    Ok(version)
 }
 
-/// Streams the snapshot into the file and returns its length.
+fn log_fetched(endpoint: &str, length: u64, took: std::time::Duration, version: &str) {
+    let mut fields = vec![
+        Field::text("endpoint", endpoint),
+        Field::text("size", &humanize::bytes(length)),
+    ];
+    if etcd_line::since_3_6() {
+        fields.push(Field::text("took", &go::duration(took)));
+        fields.push(Field::text("etcd-version", version));
+    } else {
+        fields.push(Field::text("took", &humanize::ago(took)));
+    }
+    Json::new("").write(
+        Level::Info,
+        "snapshot/v3_snapshot.go:88",
+        "fetched snapshot",
+        &fields,
+    );
+}
+
+/// Streams the snapshot into the file and returns its length and storage version.
 async fn fetch(
     client: &Client,
     part: &Part,
     endpoint: &str,
     deadline: Option<Instant>,
-) -> Result<u64, SnapshotError> {
+) -> Result<(u64, String), SnapshotError> {
     let own = Json::new(client.config().logger);
     let options = client.options(Retry::Once, deadline);
     let stream = client::server_stream(client.any(), PATH, pb::SnapshotRequest {}, &options)
@@ -106,12 +116,16 @@ async fn fetch(
         "opened snapshot stream; downloading",
         &[],
     );
-    Json::new("").write(
-        Level::Info,
-        "snapshot/v3_snapshot.go:73",
-        "fetching snapshot",
-        &[Field::text("endpoint", endpoint)],
-    );
+    // Since 3.6, the client waits for the first chunk.
+    let refused = etcd_line::since_3_6() && stream.is_err();
+    if !refused {
+        Json::new("").write(
+            Level::Info,
+            "snapshot/v3_snapshot.go:73",
+            "fetching snapshot",
+            &[Field::text("endpoint", endpoint)],
+        );
+    }
     let closed = |error: RpcError| {
         own.write(
             Level::Warn,
@@ -119,10 +133,14 @@ async fn fetch(
             "failed to receive from snapshot stream; closing",
             &[Field::text("error", &error.wrapped())],
         );
-        SnapshotError::Call(error.to_string())
+        SnapshotError::Call(if refused {
+            error.wrapped()
+        } else {
+            error.to_string()
+        })
     };
     let mut stream = stream.map_err(closed)?;
-    let mut length = 0;
+    let (mut length, mut version) = (0, String::new());
     loop {
         let next: Option<pb::SnapshotResponse> =
             client::next(&mut stream, deadline).await.map_err(closed)?;
@@ -131,6 +149,7 @@ async fn fetch(
             .write_all(&response.blob)
             .map_err(|error| SnapshotError::Call(os::path_error("write", &part.path, &error)))?;
         length += response.blob.len() as u64;
+        version = response.version;
     }
     own.write(
         Level::Info,
@@ -138,7 +157,7 @@ async fn fetch(
         "completed snapshot read; closing",
         &[],
     );
-    Ok(length)
+    Ok((length, version))
 }
 
 /// The partial file, which is removed on drop unless it was renamed.

@@ -4,8 +4,8 @@ use super::{WRITE_OUT, completion, restore_flags, users};
 use crate::command as run;
 use crate::flags::{Command, Flag, HelpStyle, Kind, Program};
 
-/// The program.
-pub static ETCDCTL: Program = Program {
+/// The program in 3.5.
+pub const ETCDCTL: Program = Program {
     style: HelpStyle::Etcdctl,
     root: Command {
         persistent: GLOBAL,
@@ -18,11 +18,11 @@ pub static ETCDCTL: Program = Program {
     },
 };
 
-const fn switch(name: &'static str, help: &'static str) -> Flag {
+pub(super) const fn switch(name: &'static str, help: &'static str) -> Flag {
     Flag::new(name, Kind::Bool, "false", help)
 }
 
-const fn text(name: &'static str, help: &'static str) -> Flag {
+pub(super) const fn text(name: &'static str, help: &'static str) -> Flag {
     Flag::new(name, Kind::Text, "", help)
 }
 
@@ -201,7 +201,7 @@ const COMMANDS: &[Command] = &[
             },
             Command {
                 run: Some(run::endpoint::status),
-                long: "The simple format prints these comma-separated fields for each endpoint:\nendpoint, ID, version, database size, is leader, is learner, raft term, raft index, raft applied index, errors.",
+                long: "The simple format prints the columns of the table format, separated by commas.",
                 ..Command::new("status", "status", "Shows the status of each endpoint")
             },
         ],
@@ -235,7 +235,7 @@ const COMMANDS: &[Command] = &[
         )
     },
     Command {
-        run: Some(run::version::etcdctl),
+        run: Some(run::version::run),
         ..Command::new("version", "version", "Shows the version of etcdctl")
     },
     Command {
@@ -315,17 +315,19 @@ const COMMANDS: &[Command] = &[
         run: Some(run::help),
         ..Command::new("help", "help [command]", "Shows help for a command")
     },
-    completion!("etcdctl", run::completion::etcdctl),
+    completion!("etcdctl"),
 ];
+
+pub(super) const CONSISTENCY: Flag = Flag::new(
+    "consistency",
+    Kind::Text,
+    "l",
+    "l for linearizable, s for serializable (may be stale)",
+);
 
 /// Flags of `get`.
 pub const GET: &[Flag] = &[
-    Flag::new(
-        "consistency",
-        Kind::Text,
-        "l",
-        "l for linearizable, s for serializable (may be stale)",
-    ),
+    CONSISTENCY,
     text("order", "sort order: ASCEND (default) or DESCEND"),
     text(
         "sort-by",

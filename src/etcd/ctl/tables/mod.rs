@@ -1,13 +1,23 @@
 //! The commands and flags of both programs.
 
 mod ctl;
+mod lines;
 mod users;
 mod utl;
 
-pub use ctl::ETCDCTL;
-pub use utl::ETCDUTL;
+use std::sync::LazyLock;
 
-use crate::flags::{Flag, Kind};
+use etcd_line::Line;
+
+use crate::flags::{Flag, Kind, Program};
+
+/// `etcdctl` of the selected release line.
+pub static ETCDCTL: LazyLock<Program> =
+    LazyLock::new(|| lines::in_line(ctl::ETCDCTL, Line::current()));
+
+/// `etcdutl` of the selected release line.
+pub static ETCDUTL: LazyLock<Program> =
+    LazyLock::new(|| lines::in_line(utl::ETCDUTL, Line::current()));
 
 /// `--write-out`, which both programs have.
 const WRITE_OUT: Flag = Flag::new(
@@ -38,23 +48,23 @@ macro_rules! restore_flags {
 }
 use restore_flags;
 
-/// `completion`, with a command for each shell that `$run` serves by its name.
+/// `completion`, with a command for each shell.
 macro_rules! completion {
-    ($program:literal, $run:expr) => {
+    ($program:literal) => {
         Command {
             children: &[
-                completion!(shell $program, $run, "bash"),
-                completion!(shell $program, $run, "fish"),
-                completion!(shell $program, $run, "powershell"),
-                completion!(shell $program, $run, "zsh"),
+                completion!(shell $program, "bash"),
+                completion!(shell $program, "fish"),
+                completion!(shell $program, "powershell"),
+                completion!(shell $program, "zsh"),
             ],
             long: concat!("Prints a tab completion script for ", $program, ". See each subcommand's help for how to install it."),
             ..Command::new("completion", "completion", "Generates shell completion scripts")
         }
     };
-    (shell $program:literal, $run:expr, $shell:literal) => {
+    (shell $program:literal, $shell:literal) => {
         Command {
-            run: Some($run),
+            run: Some(crate::command::completion::run),
             flags: &[Flag::new("no-descriptions", Kind::Bool, "false", "omit descriptions from completions")],
             long: crate::command::completion::about($shell),
             // Upstream sets this only for bash.

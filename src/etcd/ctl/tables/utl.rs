@@ -4,8 +4,8 @@ use super::{WRITE_OUT, completion, restore_flags};
 use crate::command as run;
 use crate::flags::{Command, Flag, HelpStyle, Kind, Program};
 
-/// The program.
-pub static ETCDUTL: Program = Program {
+/// The program in 3.5.
+pub const ETCDUTL: Program = Program {
     style: HelpStyle::Cobra,
     root: Command {
         persistent: &[WRITE_OUT],
@@ -54,6 +54,7 @@ const COMMANDS: &[Command] = &[
     },
     Command {
         run: Some(run::utl::hashkv::run),
+        one_argument: Some(&[]),
         flags: &[Flag::new(
             "rev",
             Kind::Int,
@@ -72,7 +73,7 @@ const COMMANDS: &[Command] = &[
             path("data-dir", "data directory (etcd must be stopped)").required(),
             path(
                 "target-version",
-                "storage version to migrate to: \"3.5\" or \"3.6\"",
+                "storage version to migrate to, such as 3.5",
             )
             .required(),
             Flag::new(
@@ -88,7 +89,7 @@ const COMMANDS: &[Command] = &[
             "Changes the storage version of a data directory",
         )
     },
-    completion!("etcdutl", run::completion::etcdutl),
+    completion!("etcdutl"),
     Command {
         run: Some(run::defrag::offline),
         flags: &[Flag::new(
@@ -142,7 +143,7 @@ const COMMANDS: &[Command] = &[
         ..Command::new("snapshot", "snapshot <subcommand>", "Manages snapshots")
     },
     Command {
-        run: Some(run::version::etcdutl),
+        run: Some(run::version::run),
         ..Command::new("version", "version", "Shows the version of etcdutl")
     },
 ];

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::VERSION;
 use super::{
     End, code,
     command::Action,
@@ -9,7 +10,6 @@ use super::{
     help, say,
     tables::{COMMANDS, GLOBAL},
 };
-use crate::version::ETCD as VERSION;
 
 /// A command, or a group of them.
 pub struct Command {

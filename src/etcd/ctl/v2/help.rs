@@ -1,12 +1,12 @@
 //! Help, in the layout of `urfave/cli` 1.22 and in our own words.
 
+use super::VERSION;
 use super::{
     app::Command,
     flags::{Flag, HELP, Kind},
     say,
     tables::{COMMANDS, GLOBAL},
 };
-use crate::version::ETCD as VERSION;
 
 /// `--name value, -n value` and what it is for.
 fn flag(flag: &Flag) -> (String, String) {

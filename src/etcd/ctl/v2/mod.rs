@@ -92,3 +92,6 @@ pub fn run(args: Vec<OsString>) -> ExitCode {
         }
     }
 }
+
+/// The last release with the v2 API.
+const VERSION: &str = etcd_line::Line::V3_5.version();

@@ -12,13 +12,14 @@ pub(crate) fn is_auth_request(request: &pb::InternalRaftRequest) -> bool {
     request.authenticate.is_some()
         || request.auth_user_get.is_some()
         || request.auth_role_get.is_some()
+        || request.auth_status.is_some()
         || needs_admin(request)
 }
 
 fn needs_admin(request: &pb::InternalRaftRequest) -> bool {
     request.auth_enable.is_some()
         || request.auth_disable.is_some()
-        || request.auth_status.is_some()
+        || (request.auth_status.is_some() && !etcd_line::since_3_7())
         || request.auth_user_add.is_some()
         || request.auth_user_delete.is_some()
         || request.auth_user_change_password.is_some()
@@ -194,7 +195,14 @@ impl Auth {
             {
                 return Err(error);
             }
-            let perm = self.role_permissions(&get.role)?;
+            let mut perm = self.role_permissions(&get.role)?;
+            if get.role == "root" && etcd_line::since_3_6() {
+                perm = vec![wire::authpb::Permission {
+                    perm_type: wire::authpb::permission::Type::Readwrite.into(),
+                    key: Default::default(),
+                    range_end: vec![0].into(),
+                }];
+            }
             return Ok(Response::RoleGet(pb::AuthRoleGetResponse { header, perm }));
         }
         if request.auth_role_list.is_some() {

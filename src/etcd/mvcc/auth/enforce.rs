@@ -101,7 +101,12 @@ impl Auth {
         Ok(())
     }
 
-    pub(crate) fn permit_txn(&self, who: &AuthInfo, txn: &pb::TxnRequest) -> Result<()> {
+    pub(crate) fn permit_txn(
+        &self,
+        who: &AuthInfo,
+        txn: &pb::TxnRequest,
+        lessor: &parking_lot::Mutex<Lessor>,
+    ) -> Result<()> {
         for compare in &txn.compare {
             self.permit_range(who, &compare.key, &compare.range_end)?;
         }
@@ -109,6 +114,12 @@ impl Auth {
             match &op.request {
                 Some(Op::RequestRange(range)) => {
                     self.permit_range(who, &range.key, &range.range_end)?;
+                }
+                Some(Op::RequestTxn(txn)) if etcd_line::since_3_6() => {
+                    self.permit_txn(who, txn, lessor)?
+                }
+                Some(Op::RequestPut(put)) if etcd_line::since_3_6() => {
+                    self.permit_put(who, put, &lessor.lock())?
                 }
                 Some(Op::RequestPut(put)) => self.permit(who, &put.key, &[], Access::Write)?,
                 Some(Op::RequestDeleteRange(delete)) => {

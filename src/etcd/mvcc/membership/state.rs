@@ -7,9 +7,6 @@ use wire::raftpb::{ConfChange, ConfChangeType};
 use super::json::Context;
 use crate::{Error, Result};
 
-/// etcd 3.5 lets a cluster have one learner.
-const MAX_LEARNERS: usize = 1;
-
 /// A member of the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Member {
@@ -63,7 +60,7 @@ pub enum ConfChanged {
 
 impl Membership {
     /// Checks that a configuration change is valid against these members.
-    pub fn validate(&self, change: &ConfChange) -> Result<()> {
+    pub fn validate(&self, change: &ConfChange, max_learners: usize) -> Result<()> {
         let id = change.node_id;
         if self.removed.contains(&id) {
             return Err(Error::MemberNotFound);
@@ -84,7 +81,7 @@ impl Membership {
                 }
                 self.check_urls(id, &context.member.peer_urls)?;
                 let learners = self.members.values().filter(|m| m.is_learner).count();
-                if context.member.is_learner && learners + 1 > MAX_LEARNERS {
+                if context.member.is_learner && learners >= max_learners {
                     return Err(Error::TooManyLearners);
                 }
                 Ok(())
@@ -119,11 +116,13 @@ impl Membership {
                 Ok(ConfChanged::Removed(id))
             }
             ConfChangeType::ConfChangeUpdateNode => {
-                // All raft attributes are replaced, the learner flag among them.
+                // 3.5.16 replaces all raft attributes, the learner flag among them.
                 let new = read_context(change)?.member;
                 let member = self.members.get_mut(&id).ok_or(Error::MemberNotFound)?;
                 member.peer_urls = new.peer_urls;
-                member.is_learner = new.is_learner;
+                if !etcd_line::since_3_6() {
+                    member.is_learner = new.is_learner;
+                }
                 Ok(ConfChanged::Updated(member.clone()))
             }
             ConfChangeType::ConfChangeAddNode | ConfChangeType::ConfChangeAddLearnerNode => {

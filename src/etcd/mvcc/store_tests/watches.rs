@@ -272,3 +272,63 @@ fn a_swapped_state_does_not_disturb_watches() {
     let seen = drain(&stream).concat();
     assert!(seen.contains("a=1:3") && seen.contains("a=9:11"), "{seen}");
 }
+
+#[test]
+fn watches_of_the_same_keys_share_one_encoding() {
+    let bench = Bench::new();
+    bench.put("a", "1");
+    bench.put("b", "1");
+    let (stream, _) = stream(&bench);
+    for end in ["c", "c", ""] {
+        stream.create(&watch("a", end, 0)).unwrap();
+    }
+    bench.delete("a", "z");
+    let taken = stream.take_shared(9).unwrap();
+    assert!(std::ptr::eq(
+        taken[0].events.encoded(),
+        taken[1].events.encoded()
+    ));
+    for (at, count) in [(0, 2), (2, 1)] {
+        let response = pb::WatchResponse {
+            events: taken[0].events[..count].to_vec(),
+            ..Default::default()
+        };
+        assert_eq!(
+            taken[at].events.encoded(),
+            prost::Message::encode_to_vec(&response)
+        );
+    }
+}
+
+#[test]
+fn a_resumed_compaction_keeps_the_deletions_of_its_revision() {
+    let bench = Bench::with(Config {
+        compaction_batch: 1,
+        ..Config::default()
+    });
+    bench.put("a", "0");
+    bench.delete("a", "");
+    bench.compact(3).unwrap();
+    // The index, then the put.
+    assert!(bench.store.compact_step().unwrap() && bench.store.compact_step().unwrap());
+    let bench = bench.reopen();
+    while bench.store.compact_step().unwrap() {}
+    let (stream, _) = stream(&bench);
+    stream.create(&watch("a", "", 3)).unwrap();
+    assert_eq!(drain(&stream), ["0@3 a-:3"]);
+}
+
+#[test]
+fn a_snapshot_does_not_cancel_an_idle_watch() {
+    let (source, bench) = (Bench::new(), Bench::new());
+    let (stream, _) = stream(&bench);
+    stream.create(&watch("idle", "", 0)).unwrap();
+    for member in [&source, &bench] {
+        member.put("a", "0");
+        member.put("a", "1");
+        member.compact_all(3);
+    }
+    let db = source.store.db.read().clone();
+    bench.store.restore_from(db).unwrap();
+    assert!(drain(&stream).is_empty());
+}

@@ -6,6 +6,7 @@
 
 mod group;
 mod hub;
+mod shared;
 mod sync;
 
 use std::sync::Arc;
@@ -15,6 +16,7 @@ use wire::{etcdserverpb as pb, mvccpb};
 use crate::{Result, Store};
 
 pub(crate) use hub::Hub;
+pub use shared::SharedEvents;
 pub(crate) use sync::sync_step;
 
 /// Notified when a stream has responses ready. Called with locks held, so it must only wake a task
@@ -26,11 +28,11 @@ pub trait Wake: Send + Sync {
 
 /// A response for one of a stream's watches.
 #[derive(Clone, Debug, PartialEq)]
-pub struct WatchEvents {
+pub struct WatchEvents<Events = Vec<mvccpb::Event>> {
     /// The watch; -1 for all watches of the stream (the response to a progress request).
     pub watch_id: i64,
     /// The events in order; empty for progress and compaction.
-    pub events: Vec<mvccpb::Event>,
+    pub events: Events,
     /// For the header: the store's revision when these were gathered; 0 with
     /// `compact_revision`.
     pub revision: i64,
@@ -72,6 +74,17 @@ impl WatchStream {
     /// Takes up to `max` responses. If there are none, [`Wake::wake`] is called when some arrive.
     /// `prev_kv` is filled in if the watch requested it and it hasn't been compacted.
     pub fn take(&self, max: usize) -> Result<Vec<WatchEvents>> {
+        let owned = |shared: WatchEvents<SharedEvents>| WatchEvents {
+            watch_id: shared.watch_id,
+            events: shared.events.to_vec(),
+            revision: shared.revision,
+            compact_revision: shared.compact_revision,
+        };
+        Ok(self.take_shared(max)?.into_iter().map(owned).collect())
+    }
+
+    /// Like [`WatchStream::take`], but shares the events with the other watches that receive them.
+    pub fn take_shared(&self, max: usize) -> Result<Vec<WatchEvents<SharedEvents>>> {
         let (mut taken, lags) = self.store.hub.lock().take(self.id, max);
         if taken.is_empty() && lags {
             sync_step(&self.store, Some(self.id))?;
@@ -81,7 +94,9 @@ impl WatchStream {
         for item in taken {
             let mut response = item.response;
             if item.prev_kv {
-                self.add_previous(&mut response.events)?;
+                let mut events = response.events.to_vec();
+                self.add_previous(&mut events)?;
+                response.events = SharedEvents::new(events);
             }
             ready.push(response);
         }

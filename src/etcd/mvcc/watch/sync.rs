@@ -2,6 +2,7 @@
 
 use wire::mvccpb::{Event, event::EventType};
 
+use super::shared::Subsets;
 use crate::state::State;
 use crate::view::decode;
 use crate::{Result, Store};
@@ -42,10 +43,11 @@ pub(crate) fn sync_step(store: &Store, stream: Option<u64>) -> Result<bool> {
         }
     };
     let (events, next) = history(&state, from)?;
+    let mut events = Subsets::of(&events);
     let mut hub = store.hub.lock();
     for number in hungry {
         if hub.watch(number).is_some_and(|watch| watch.next < next) || next > state.revision {
-            hub.feed(number, &events, next, state.revision);
+            hub.feed(number, &mut events, next, state.revision);
         }
     }
     Ok(!hub.hungry(stream, 1).is_empty())

@@ -2,8 +2,8 @@
 //! (`embed.Config.UpdateDefaultClusterFromName`).
 
 use super::{
+    lines,
     parse::Values,
-    table,
     url::{Url, split_host_port},
 };
 
@@ -22,7 +22,7 @@ impl Values {
     pub fn advertise(&mut self, host: &str) -> Result<bool, String> {
         let mut used = false;
         for (advertised, listened) in PAIRS {
-            let Some(flag) = table::find(advertised) else {
+            let Some(flag) = lines::find(advertised) else {
                 continue;
             };
             let first: Option<Url> = self.urls(listened).into_iter().next();

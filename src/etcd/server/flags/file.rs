@@ -3,10 +3,7 @@
 
 use serde_json::{Map, Value};
 
-use super::{
-    parse::Values,
-    table::{self, Kind},
-};
+use super::{lines, parse::Values, table::Kind};
 
 /// The file's sections that map to several flags.
 const SECURITY: [(&str, &str); 2] = [
@@ -24,7 +21,6 @@ const FLAGS_ONLY: &[&str] = &[
     "client-crl-file",
     "client-key-file",
     "config-file",
-    "experimental-peer-skip-client-san-verification",
     "experimental-snapshot-catchup-entries",
     "key-file",
     "peer-auto-tls",
@@ -36,6 +32,7 @@ const FLAGS_ONLY: &[&str] = &[
     "peer-client-key-file",
     "peer-crl-file",
     "peer-key-file",
+    "peer-skip-client-san-verification",
     "peer-trusted-ca-file",
     "raft-read-timeout",
     "raft-write-timeout",
@@ -44,6 +41,15 @@ const FLAGS_ONLY: &[&str] = &[
     "trusted-ca-file",
     "version",
 ];
+
+fn is_flag_only(key: &str) -> bool {
+    match key.strip_prefix("discovery-") {
+        // Those of v3 discovery have the section `discovery-config`.
+        Some(rest) => !matches!(rest, "fallback" | "proxy" | "srv" | "srv-name"),
+        None if key == "experimental-peer-skip-client-san-verification" => !etcd_line::since_3_6(),
+        None => FLAGS_ONLY.contains(&key),
+    }
+}
 
 /// Keys that etcd reads last, so their type errors are reported after all others. They only
 /// configure unsupported features.
@@ -82,6 +88,10 @@ impl File {
             }
             if let Some((_, prefix)) = SECURITY.iter().find(|(name, _)| name == key) {
                 self.security(key, prefix, value)?;
+            } else if key == "discovery-config" && etcd_line::since_3_6() {
+                return Err(format!(
+                    "{key} is not supported by this server: use initial-cluster"
+                ));
             } else if key == "socket-options" {
                 let Value::Object(options) = value else {
                     return Err(mismatch(value, key, "transport.SocketOpts"));
@@ -94,7 +104,7 @@ impl File {
                         _ => self.unknown.push(format!("{key}.{name}")),
                     }
                 }
-            } else if FLAGS_ONLY.contains(&key.as_str()) || is_late(key) && value.is_object() {
+            } else if is_flag_only(key) || is_late(key) && value.is_object() {
                 self.unknown.push(key.clone());
             } else {
                 // The file's name for this one differs from the flag's.
@@ -121,6 +131,7 @@ impl File {
             }
             let name = match (key.as_str(), prefix) {
                 ("client-cert-file" | "client-key-file", "peer-") => format!("peer-{key}"),
+                ("skip-client-san-verification", "peer-") => format!("peer-{key}"),
                 ("allowed-cn", "peer-") => "peer-cert-allowed-cn".to_owned(),
                 ("allowed-hostname", "peer-") => "peer-cert-allowed-hostname".to_owned(),
                 ("allowed-hostname", _) => "client-cert-allowed-hostname".to_owned(),
@@ -140,7 +151,7 @@ impl File {
     }
 
     fn flag(&mut self, name: &str, key: &str, value: &Value) -> Result<(), String> {
-        let Some(flag) = table::find(name).filter(|flag| flag.kind != Kind::Ignored) else {
+        let Some(flag) = lines::find(name).filter(|flag| flag.kind != Kind::Ignored) else {
             self.unknown.push(key.to_owned());
             return Ok(());
         };

@@ -2,6 +2,10 @@
 
 mod advertise;
 mod file;
+mod gates;
+mod help;
+mod lines;
+mod logging;
 mod options;
 mod parse;
 mod table;
@@ -11,30 +15,9 @@ pub mod url;
 mod tests;
 
 pub use file::parse as parse_file;
-pub use options::{Logging, Options, logging};
+pub use help::{USAGE, help};
+pub use lines::translate;
+pub use logging::{Logging, logging};
+pub use options::{Discovery, Options};
+
 pub use parse::{Asked, EnvNote, Trouble, Values, command_line, environment};
-
-/// What `etcd --help` prints on standard output (golden output of etcd 3.5.16).
-pub const HELP: &str = include_str!("help.txt");
-
-/// What `etcd --help` and a wrong flag print on standard error.
-pub const USAGE: &str = "Usage:
-
-  etcd [flags]
-    Start an etcd server.
-
-  etcd --version
-    Show the version of etcd.
-
-  etcd -h | --help
-    Show the help information about etcd.
-
-  etcd --config-file
-    Path to the server configuration file. Note that if a configuration file is provided, other command line flags and environment variables will be ignored.
-
-  etcd gateway
-    Run the stateless pass-through etcd TCP connection forwarding proxy.
-
-  etcd grpc-proxy
-    Run the stateless etcd v3 gRPC L7 reverse proxy.
-";

@@ -9,7 +9,6 @@ use super::{
     url::{self, Url},
 };
 use crate::{
-    log::{Level, Output},
     server::{AutoCompaction, ClusterState, Config},
     tls::{TlsInfo, TlsVersion},
 };
@@ -53,6 +52,10 @@ pub struct Options {
     pub grpc_gateway: bool,
     /// `--enable-v2`.
     pub enable_v2: bool,
+    /// `--enable-pprof`, which `--log-level=debug` implies.
+    pub enable_pprof: bool,
+    /// Where the initial cluster comes from, if not from `--initial-cluster`.
+    pub discovery: Option<Discovery>,
     /// `--grpc-keepalive-interval`; zero switches pings off.
     pub keepalive_interval: Duration,
     /// `--grpc-keepalive-timeout`; zero switches pings off.
@@ -79,52 +82,47 @@ pub struct Options {
     pub warnings: Vec<(&'static str, String)>,
 }
 
-/// Logging settings, which are needed before anything can be logged.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Logging {
-    /// The lowest level written.
-    pub level: Level,
-    /// The log destinations.
-    pub outputs: Vec<Output>,
+/// How a new member finds the others.
+#[derive(Clone, Debug)]
+pub enum Discovery {
+    /// `--discovery`: a directory in the v2 store of another etcd.
+    Service {
+        /// The URL of the directory.
+        url: String,
+        /// `--discovery-proxy`; empty connects directly.
+        proxy: String,
+        /// `--discovery-fallback=proxy`: become a v2 proxy if the cluster is full.
+        fall_back: bool,
+    },
+    /// `--discovery-srv`.
+    Srv {
+        /// The domain with the records.
+        domain: String,
+        /// `--discovery-srv-name`; may be empty.
+        suffix: String,
+    },
 }
 
-/// Reads `--logger`, `--log-level` and `--log-outputs` (`embed.Config.setupLogging`).
-///
-/// # Errors
-/// An invalid value, with etcd's message.
-pub fn logging(values: &Values) -> Result<Logging, String> {
-    match values.text("logger") {
-        "zap" => {}
-        "capnslog" => return Err("--logger=capnslog is removed in v3.5".into()),
-        other => return Err(format!("unknown logger option {other:?}")),
+fn discovery(values: &Values) -> Result<Option<Discovery>, String> {
+    let given = |name: &str| values.is_set(name) && !values.text(name).is_empty();
+    let text = |name| values.text(name).to_owned();
+    match ["discovery", "discovery-srv", "initial-cluster"].map(given) {
+        [false, false, _] => Ok(None),
+        [true, false, false] => Ok(Some(Discovery::Service {
+            url: text("discovery"),
+            proxy: text("discovery-proxy"),
+            fall_back: text("discovery-fallback") == "proxy",
+        })),
+        [false, true, false] => Ok(Some(Discovery::Srv {
+            domain: text("discovery-srv"),
+            suffix: text("discovery-srv-name"),
+        })),
+        _ => Err(
+            "multiple discovery or bootstrap flags are set. Choose one of \
+                  \"initial-cluster\", \"discovery\" or \"discovery-srv\""
+                .into(),
+        ),
     }
-    let word = values.text("log-level");
-    let level = Level::parse(word).ok_or_else(|| format!("unrecognized level: {word:?}"))?;
-    let words = values.words("log-outputs");
-    if words.len() > 1 && words.iter().any(|word| word == "default") {
-        return Err("multi logoutput for \"default\" is not supported yet".into());
-    }
-    let mut outputs = Vec::new();
-    for word in &words {
-        outputs.push(match word.as_str() {
-            "default" | "stderr" => Output::Stderr,
-            "stdout" => Output::Stdout,
-            "/dev/null" => Output::Nowhere,
-            "systemd/journal" => {
-                return Err(
-                    "--log-outputs=systemd/journal is not implemented; use stderr, which systemd keeps in its journal"
-                        .into(),
-                );
-            }
-            path => Output::File(PathBuf::from(path)),
-        });
-    }
-    if outputs.contains(&Output::Nowhere) {
-        outputs.clear();
-    } else if outputs.is_empty() {
-        outputs.push(Output::Stderr);
-    }
-    Ok(Logging { level, outputs })
 }
 
 /// Rejects or warns about unimplemented flags that are set to a non-default value.
@@ -166,6 +164,7 @@ impl Options {
                 "Running http and grpc server on single port. This is not recommended for production.".to_owned(),
             ));
         }
+        let discovery = discovery(values)?;
         let (heartbeat_ms, election_ms) = timing(values)?;
         let auto_compaction = compaction(values)?;
         if values.bool("experimental-enable-lease-checkpoint-persist")
@@ -180,6 +179,13 @@ impl Options {
             && !values.bool("experimental-enable-lease-checkpoint-persist")
         {
             warnings.push(("embed/config.go:741", "Detected that checkpointing is enabled without persistence. Consider enabling experimental-enable-lease-checkpoint-persist".to_owned()));
+        }
+        let hash_check_nanos = values.nanos("experimental-compact-hash-check-time");
+        if hash_check_nanos <= 0 {
+            return Err(format!(
+                "--experimental-compact-hash-check-time must be >0 (set to {})",
+                go::signed_duration(hash_check_nanos)
+            ));
         }
         let versions = (
             tls_version(values, "tls-min-version")?,
@@ -238,6 +244,7 @@ impl Options {
             backend_batch_limit: usize::try_from(values.int("backend-batch-limit")).unwrap_or(0),
             max_txn_ops: to_size(values.uint("max-txn-ops")),
             max_request_bytes: to_size(values.uint("max-request-bytes")),
+            max_learners: usize::try_from(values.int("max-learners")).unwrap_or(0),
             pre_vote: values.bool("pre-vote"),
             force_new_cluster: values.bool("force-new-cluster"),
             auto_compaction,
@@ -254,6 +261,12 @@ impl Options {
                 .uint("experimental-bootstrap-defrag-threshold-megabytes")
                 .saturating_mul(1 << 20),
             corrupt_check_time: to_duration(values.nanos("experimental-corrupt-check-time")),
+            compact_hash_check: values.bool("experimental-compact-hash-check-enabled"),
+            compact_hash_check_time: to_duration(
+                values.nanos("experimental-compact-hash-check-time"),
+            ),
+            v2_deprecation: Some(values.text("v2-deprecation").to_owned())
+                .filter(|stage| stage != "not-yet"),
             downgrade_check_time: to_duration(values.nanos("experimental-downgrade-check-time")),
             lease_checkpoint: values.bool("experimental-enable-lease-checkpoint"),
             lease_checkpoint_persist: values.bool("experimental-enable-lease-checkpoint-persist"),
@@ -284,6 +297,8 @@ impl Options {
                 .unwrap_or(u32::MAX),
             grpc_gateway: values.bool("enable-grpc-gateway"),
             enable_v2: values.bool("enable-v2"),
+            enable_pprof: values.bool("enable-pprof") || values.text("log-level") == "debug",
+            discovery,
             keepalive_interval: to_duration(values.nanos("grpc-keepalive-interval")),
             keepalive_timeout: to_duration(values.nanos("grpc-keepalive-timeout")),
             reuse_port: values.bool("socket-reuse-port"),
@@ -338,7 +353,13 @@ impl Listen {
                 )
             })?;
         }
-        if values.is_set("listen-client-urls") && !values.is_set("advertise-client-urls") {
+        // etcd doesn't ask this of a member that may turn into a proxy.
+        let may_be_proxy =
+            !values.text("discovery").is_empty() && values.text("discovery-fallback") == "proxy";
+        if !may_be_proxy
+            && values.is_set("listen-client-urls")
+            && !values.is_set("advertise-client-urls")
+        {
             return Err(
                 "--advertise-client-urls is required when --listen-client-urls is set explicitly"
                     .into(),

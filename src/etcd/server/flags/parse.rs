@@ -6,7 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use go::{flag, pflag, strconv};
 
 use super::{
-    table::{self, Flag, Kind},
+    gates, lines,
+    table::{Flag, Kind},
     url,
 };
 
@@ -23,6 +24,8 @@ pub enum Asked {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Values {
     given: BTreeMap<&'static str, String>,
+    /// Values under their names in 3.5 that follow from a later line's flags.
+    implied: BTreeMap<&'static str, String>,
 }
 
 impl Values {
@@ -35,9 +38,9 @@ impl Values {
     /// The flag's value as typed, else its default.
     #[must_use]
     pub fn text(&self, name: &str) -> &str {
-        match self.given.get(name) {
+        match self.implied.get(name).or(self.given.get(name)) {
             Some(value) => value,
-            None => table::find(name).map_or("", |flag| flag.default),
+            None => lines::default(name),
         }
     }
 
@@ -85,7 +88,7 @@ impl Values {
     pub fn changed(&self) -> impl Iterator<Item = (&'static Flag, &str)> {
         self.given
             .iter()
-            .filter_map(|(name, value)| table::find(name).map(|flag| (flag, value.as_str())))
+            .filter_map(|(name, value)| lines::find(name).map(|flag| (flag, value.as_str())))
             .filter(|(flag, value)| !same(flag, value))
     }
 
@@ -95,8 +98,16 @@ impl Values {
     /// Go's message for the invalid value, without the flag's name.
     pub fn set(&mut self, flag: &'static Flag, value: &str) -> Result<(), String> {
         check(flag, value)?;
-        self.given.insert(flag.name, value.to_owned());
+        let value = match self.given.get(flag.name) {
+            Some(earlier) if flag.name == gates::FLAG => format!("{earlier},{value}"),
+            _ => value.to_owned(),
+        };
+        self.given.insert(flag.name, value);
         Ok(())
+    }
+
+    pub(super) fn imply(&mut self, name: &'static str, value: String) {
+        self.implied.insert(name, value);
     }
 }
 
@@ -117,6 +128,7 @@ fn same(flag: &Flag, value: &str) -> bool {
 
 fn check(flag: &Flag, value: &str) -> Result<(), String> {
     match flag.kind {
+        Kind::Text if flag.name == gates::FLAG => gates::parse(value).map(drop),
         Kind::Text | Kind::Words | Kind::Ignored => Ok(()),
         Kind::Bool | Kind::Uint | Kind::Int | Kind::Duration => {
             flag::parse_value(go_kind(flag), value).map(drop)
@@ -139,7 +151,7 @@ fn check(flag: &Flag, value: &str) -> Result<(), String> {
 /// [`Trouble::Stray`], the first positional argument.
 pub fn command_line(mut words: &[String]) -> Result<Asked, Trouble> {
     let mut values = Values::default();
-    let find = |name: &str| table::find(name).map(|flag| (flag, go_kind(flag)));
+    let find = |name: &str| lines::find(name).map(|flag| (flag, go_kind(flag)));
     loop {
         match flag::next(&mut words, find) {
             Ok(Some((flag, setting))) => values
@@ -196,7 +208,7 @@ pub fn environment(
     }
     let set: BTreeSet<String> = values.given.keys().map(|name| env_name(name)).collect();
     let mut failed = None;
-    for flag in table::FLAGS {
+    for flag in lines::FLAGS.iter() {
         let key = env_name(flag.name);
         let Some(value) = env.get(&key).filter(|value| !value.is_empty()) else {
             continue;

@@ -52,7 +52,12 @@ pub struct Flag {
     pub support: Support,
 }
 
-const fn flag(name: &'static str, kind: Kind, default: &'static str, support: Support) -> Flag {
+pub(super) const fn flag(
+    name: &'static str,
+    kind: Kind,
+    default: &'static str,
+    support: Support,
+) -> Flag {
     Flag {
         name,
         kind,
@@ -61,27 +66,12 @@ const fn flag(name: &'static str, kind: Kind, default: &'static str, support: Su
     }
 }
 
-/// The flag of this name.
-#[must_use]
-pub fn find(name: &str) -> Option<&'static Flag> {
-    FLAGS.iter().find(|flag| flag.name == name)
-}
-
-const DISCOVERY: Support = Support::Refused(
-    "bootstrapping from a discovery service is not implemented; use --initial-cluster",
-);
-const SRV: Support = Support::Refused(
-    "bootstrapping from DNS SRV records is not implemented; use --initial-cluster",
-);
 const PROXY: Support =
     Support::NoDifference("it configures the v2 proxy, which is not implemented");
 const V2_OVER_V3: Support = Support::Refused(
     "v2 emulation on the v3 store is not implemented; --enable-v2 uses a separate store",
 );
 const TRACING: Support = Support::Refused("distributed tracing is not implemented");
-const ROTATION: Support = Support::Refused("log rotation is not implemented; use an external tool");
-const HASH_CHECK: Support =
-    Support::Refused("comparing compaction hashes between members is not implemented");
 
 use Kind::{Bool, Duration, Ignored, Int, OneOf, Text, Uint, Uint32, Urls, Words};
 use Support::{Full, NoDifference, Refused, Warned};
@@ -151,16 +141,16 @@ pub const FLAGS: &[Flag] = &[
     ),
     flag("initial-cluster-token", Text, "etcd-cluster", Full),
     flag("advertise-client-urls", Urls, "http://localhost:2379", Full),
-    flag("discovery", Text, "", DISCOVERY),
+    flag("discovery", Text, "", Full),
     flag(
         "discovery-fallback",
         OneOf(&["proxy", "exit"]),
         "proxy",
-        NoDifference("it configures discovery, which is not implemented"),
+        Full,
     ),
-    flag("discovery-proxy", Text, "", DISCOVERY),
-    flag("discovery-srv", Text, "", SRV),
-    flag("discovery-srv-name", Text, "", SRV),
+    flag("discovery-proxy", Text, "", Full),
+    flag("discovery-srv", Text, "", Full),
+    flag("discovery-srv-name", Text, "", Full),
     flag("strict-reconfig-check", Bool, "true", Full),
     flag("pre-vote", Bool, "true", Full),
     flag("auto-compaction-retention", Text, "0", Full),
@@ -170,7 +160,7 @@ pub const FLAGS: &[Flag] = &[
         "v2-deprecation",
         OneOf(&["not-yet", "write-only", "write-only-drop-data", "gone"]),
         "not-yet",
-        Refused("only not-yet, the default in etcd 3.5, is implemented"),
+        Full,
     ),
     // Security
     flag("cert-file", Text, "", Full),
@@ -203,24 +193,19 @@ pub const FLAGS: &[Flag] = &[
     flag("bcrypt-cost", Uint, "10", Full),
     flag("auth-token-ttl", Uint, "300", Full),
     // Profiling and monitoring
-    flag(
-        "enable-pprof",
-        Bool,
-        "false",
-        Warned("Go profiling is not available, so /debug/pprof returns 404"),
-    ),
+    flag("enable-pprof", Bool, "false", Full),
     flag("metrics", Text, "basic", Full),
     flag("listen-metrics-urls", Urls, "", Full),
     // Logging
     flag("logger", Text, "zap", Full),
     flag("log-outputs", Words, "default", Full),
     flag("log-level", Text, "info", Full),
-    flag("enable-log-rotation", Bool, "false", ROTATION),
+    flag("enable-log-rotation", Bool, "false", Full),
     flag(
         "log-rotation-config-json",
         Text,
         "{\"maxsize\": 100, \"maxage\": 0, \"maxbackups\": 0, \"localtime\": false, \"compress\": false}",
-        ROTATION,
+        Full,
     ),
     // Tracing
     flag(
@@ -272,13 +257,13 @@ pub const FLAGS: &[Flag] = &[
         "experimental-compact-hash-check-enabled",
         Bool,
         "false",
-        HASH_CHECK,
+        Full,
     ),
     flag(
         "experimental-compact-hash-check-time",
         Duration,
         "1m0s",
-        HASH_CHECK,
+        Full,
     ),
     flag("experimental-enable-v2v3", Text, "", V2_OVER_V3),
     flag("experimental-enable-lease-checkpoint", Bool, "false", Full),

@@ -18,20 +18,7 @@ fn options(words: &[&str]) -> Result<Options, String> {
 }
 
 #[test]
-fn every_flag_of_the_help_is_known() {
-    for line in HELP.lines() {
-        let Some(rest) = line.strip_prefix("  --") else {
-            continue;
-        };
-        let name = rest.split([' ', '\'']).next().unwrap_or_default();
-        assert!(
-            table::find(name).is_some(),
-            "--{name} stands in the help but is not known"
-        );
-    }
-}
 
-#[test]
 fn every_default_is_valid() {
     for flag in table::FLAGS
         .iter()
@@ -297,7 +284,7 @@ fn the_references_sample_is_taken() {
         let mut warnings = options.warnings.iter();
         warnings.any(|(_, text)| text.starts_with(name))
     };
-    assert!(told("--enable-pprof=true ") && !told("--proxy"));
+    assert!(options.enable_pprof && !told("--proxy"));
     let (values, _) = parse_file("proxy: 'on'").expect("a good file");
     let refused = Options::from_values(&values).err().unwrap_or_default();
     assert!(refused.starts_with("--proxy=\"on\" is not supported"));

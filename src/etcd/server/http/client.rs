@@ -1,13 +1,16 @@
-//! The client and metrics ports: gRPC and HTTP side by side (`embed/serve.go`).
+//! HTTP on the client and metrics ports (`embed/serve.go`).
 
 use std::sync::Arc;
 
-use axum::{Router, extract::Request, response::Response};
+use axum::{extract::Request, response::Response};
 use http::{HeaderValue, Method, StatusCode, header};
-use tower::ServiceExt;
 
 use super::{
-    gateway::Gateway, gauges, grpc_counts, health, peer::version, serve::Remote, v2::V2Handler,
+    gateway::Gateway,
+    gauges, health,
+    peer::version,
+    serve::{Remote, is_grpc},
+    v2::V2Handler,
 };
 use crate::answer;
 use crate::{metrics, server::Server};
@@ -16,82 +19,24 @@ use crate::{metrics, server::Server};
 pub struct ClientHandler {
     /// The member.
     pub server: Server,
-    /// gRPC; `None` on a port for HTTP only.
-    pub grpc: Option<Router>,
     /// Whether HTTP is served here; not if `--listen-client-http-urls` has a port of its own.
     pub http: bool,
     /// The gRPC JSON gateway; `None` without `--enable-grpc-gateway`.
     pub gateway: Option<Gateway>,
     /// The v2 API; `None` without `--enable-v2`.
     pub v2: Option<V2Handler>,
+    /// `--enable-pprof`.
+    pub pprof: bool,
     /// `--cors`.
     pub cors: Vec<String>,
     /// `--host-whitelist`.
     pub host_whitelist: Vec<String>,
 }
 
-/// Whether a request is a gRPC call.
-#[must_use]
-pub fn is_grpc(request: &Request) -> bool {
-    request.version() == http::Version::HTTP_2
-        && request
-            .headers()
-            .get(header::CONTENT_TYPE)
-            .and_then(|value| value.to_str().ok())
-            .is_some_and(|value| value.starts_with("application/grpc"))
-}
-
-/// Passes a request to an infallible router.
-pub async fn call(router: &Router, request: Request) -> Response {
-    match router.clone().oneshot(request).await {
-        Ok(response) => response,
-        Err(never) => match never {},
-    }
-}
-
-/// Handles a gRPC call and records its metrics. Gateway calls count too, as in etcd.
-pub async fn call_grpc(grpc: &Router, request: Request) -> Response {
-    let answer = |request| async { worded(call(grpc, request).await) };
-    grpc_counts::counted(request, answer).await
-}
-
-/// Rewrites the "message too large" error to match grpc-go's code and text.
-#[must_use]
-fn worded(mut response: Response) -> Response {
-    let headers = response.headers_mut();
-    let message = headers
-        .get("grpc-message")
-        .and_then(|text| text.to_str().ok())
-        .unwrap_or_default();
-    if !message.contains("decoded%20message%20length%20too%20large") {
-        return response;
-    }
-    let message = message.replace("%20", " ");
-    let mut numbers = message
-        .split(' ')
-        .filter(|word| word.bytes().all(|byte| byte.is_ascii_digit()));
-    let (found, limit) = (
-        numbers.next().unwrap_or_default(),
-        numbers.next().unwrap_or_default(),
-    );
-    let text = format!("grpc: received message larger than max ({found} vs. {limit})");
-    if let Ok(text) = HeaderValue::from_str(&text) {
-        headers.insert("grpc-status", HeaderValue::from_static("8"));
-        headers.insert("grpc-message", text);
-    }
-    response
-}
-
 impl ClientHandler {
     /// Handles one request.
     pub async fn handle(self: Arc<Self>, request: Request) -> Response {
-        if is_grpc(&request) {
-            return match &self.grpc {
-                Some(grpc) => call_grpc(grpc, request).await,
-                None => answer::not_found(),
-            };
-        }
-        if !self.http {
+        if !self.http || is_grpc(&request) {
             return answer::not_found();
         }
         if let Some(refused) = self.refuse_host(&request) {
@@ -147,6 +92,9 @@ impl ClientHandler {
                 let query = request.uri().query().unwrap_or_default().to_owned();
                 drop(request);
                 health::health_of_v2(&self.server, &method, &query).await
+            }
+            path if self.pprof && path.starts_with(super::pprof::PATH) => {
+                super::pprof::handle(request.into_parts().0.uri).await
             }
             "/version" => version(&self.server, &method),
             _ => monitoring(&self.server, request).await,
@@ -208,25 +156,5 @@ pub async fn monitoring(server: &Server, request: Request) -> Response {
     match health::answer(server, &method, &path, &query).await {
         Some(response) => response,
         None => answer::not_found(),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_message_too_long_is_told_in_gos_words() {
-        let mut response = answer::status(StatusCode::OK);
-        let text = "Error,%20decoded%20message%20length%20too%20large:%20found%205000007%20bytes,%20the%20limit%20is:%202097152%20bytes";
-        response
-            .headers_mut()
-            .insert("grpc-message", HeaderValue::from_static(text));
-        let response = worded(response);
-        assert_eq!(response.headers()["grpc-status"], "8");
-        assert_eq!(
-            response.headers()["grpc-message"],
-            "grpc: received message larger than max (5000007 vs. 2097152)"
-        );
     }
 }

@@ -6,7 +6,6 @@ use crate::{
     measures::{measures, process_times},
     metrics::{counter, gauge, set_seconds},
     server::Server,
-    version::VERSION,
 };
 
 /// Counts and logs leader changes until the member stops.
@@ -172,7 +171,7 @@ pub fn refresh(server: &Server) {
     gauge(
         "etcd_server_version",
         "Which version is running. 1 for 'server_version' label with current version.",
-        &[("server_version", VERSION)],
+        &[("server_version", etcd_line::version())],
     )
     .set(1);
     if let Some(version) = server.cluster_version() {

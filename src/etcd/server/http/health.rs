@@ -19,6 +19,7 @@ enum Check {
     DataCorruption,
     SerializableRead,
     LinearizableRead,
+    NonLearner,
 }
 
 impl Check {
@@ -27,6 +28,7 @@ impl Check {
             Self::DataCorruption => "data_corruption",
             Self::SerializableRead => "serializable_read",
             Self::LinearizableRead => "linearizable_read",
+            Self::NonLearner => "non_learner",
         }
     }
 
@@ -44,6 +46,8 @@ impl Check {
                     Ok(())
                 }
             }
+            Self::NonLearner if server.is_learner() => Err("not supported for learner".into()),
+            Self::NonLearner => Ok(()),
             Self::SerializableRead => read(server, true)
                 .await
                 .map_err(|error| format!("range error: {error}")),
@@ -59,6 +63,8 @@ const READYZ: &[Check] = &[
     Check::DataCorruption,
     Check::SerializableRead,
     Check::LinearizableRead,
+    // Since 3.6.
+    Check::NonLearner,
 ];
 
 /// Handles a health request; `None` for any other path.
@@ -70,7 +76,8 @@ pub async fn answer(server: &Server, method: &Method, path: &str, query: &str) -
     let checks = match (kind, rest) {
         ("health", None) => return Some(health(server, method, query, false).await),
         ("livez", _) => LIVEZ,
-        ("readyz", _) => READYZ,
+        ("readyz", _) if etcd_line::since_3_6() => READYZ,
+        ("readyz", _) => &READYZ[..READYZ.len() - 1],
         _ => return None,
     };
     let checks: Vec<Check> = match rest {

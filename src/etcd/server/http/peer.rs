@@ -14,7 +14,6 @@ use crate::answer;
 use crate::{
     server::{EtcdError, Server},
     transport::{LeaseInternalRequest, LeaseInternalResponse, RaftTransport},
-    version::VERSION,
 };
 
 /// Maximum request size in bytes.
@@ -206,10 +205,16 @@ pub fn version(server: &Server, method: &Method) -> Response {
     let cluster = server
         .cluster_version()
         .unwrap_or_else(|| "not_decided".into());
-    answer::ok(
-        "application/json",
-        format!("{{\"etcdserver\":\"{VERSION}\",\"etcdcluster\":\"{cluster}\"}}"),
-    )
+    let own = etcd_line::version();
+    let mut fields = format!(r#""etcdserver":"{own}","etcdcluster":"{cluster}""#);
+    if etcd_line::since_3_6() {
+        let storage = server.store().storage_version();
+        fields += &format!(
+            r#","storage":{:?}"#,
+            storage.as_deref().unwrap_or("unknown")
+        );
+    }
+    answer::ok("application/json", format!("{{{fields}}}"))
 }
 
 fn unreadable() -> Response {

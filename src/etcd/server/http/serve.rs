@@ -8,7 +8,8 @@ use std::{
     time::Duration,
 };
 
-use axum::Router;
+use axum::{Router, extract::Request};
+use http::header;
 use net::Stream;
 use net::http::{Handler, Server};
 use net::tls::{Certificate, ServerConfig};
@@ -20,6 +21,7 @@ use x509_parser::prelude::{FromDer, X509Certificate};
 
 use crate::{
     flags::url::Url,
+    rpc,
     tls::{PeerCheck, TlsError, TlsInfo},
 };
 
@@ -124,6 +126,8 @@ pub struct TlsEndpoint {
     check: Arc<PeerCheck>,
     /// `client` or `peer`, for logging.
     what: &'static str,
+    /// Whether the port also serves clients without TLS.
+    pub optional: bool,
 }
 
 impl TlsEndpoint {
@@ -136,6 +140,7 @@ impl TlsEndpoint {
             config: info.server_config()?,
             check: Arc::new(info.peer_check(san)),
             what,
+            optional: false,
         })
     }
 }
@@ -176,32 +181,84 @@ pub enum UnexpectedTls {
 /// The first byte of a TLS handshake record.
 const TLS_HANDSHAKE: u8 = 0x16;
 
+/// What a listener serves.
+pub struct Routes {
+    /// A member's gRPC services, which bypass the router to save its allocations.
+    pub(crate) grpc: Option<rpc::Context>,
+    pub(crate) router: Router,
+}
+
+impl From<Router> for Routes {
+    fn from(router: Router) -> Self {
+        Self { grpc: None, router }
+    }
+}
+
+impl Routes {
+    fn handler(&self, remote: Remote) -> Handler {
+        // One reference count per connection, instead of several that all threads share.
+        let grpc = self.grpc.as_ref().map(rpc::Context::for_connection);
+        let (grpc, router) = (grpc.map(Arc::new), self.router.clone());
+        Arc::new(move |request| {
+            let mut request = request.map(axum::body::Body::new);
+            if let Some(grpc) = grpc.clone()
+                && is_grpc(&request)
+            {
+                if let Some(name) = remote.common_name.clone() {
+                    request.extensions_mut().insert(rpc::CommonName(name));
+                }
+                return Box::pin(async move { grpc.call(request).await });
+            }
+            request.extensions_mut().insert(remote.clone());
+            let response = router.clone().oneshot(request);
+            Box::pin(async { response.await.unwrap_or_else(|never| match never {}) })
+        })
+    }
+}
+
+/// Whether a request is a gRPC call.
+#[must_use]
+pub fn is_grpc(request: &Request) -> bool {
+    request.version() == http::Version::HTTP_2
+        && request
+            .headers()
+            .get(header::CONTENT_TYPE)
+            .and_then(|value| value.to_str().ok())
+            .is_some_and(|value| value.starts_with("application/grpc"))
+}
+
 /// Serves connections until `stop.graceful`, then waits for those that are open.
 pub async fn serve(
     listener: Listener,
     tls: Option<TlsEndpoint>,
     unexpected_tls: UnexpectedTls,
     http2: Http2,
-    router: Router,
+    routes: impl Into<Routes>,
     stop: Stop,
 ) {
     let connections = TaskTracker::new();
     let server = Arc::new(Connections {
         tls,
         unexpected_tls,
-        server: Server::new(http2),
-        router,
+        server: Server::new(http2).with_inline_handlers(),
+        routes: routes.into(),
         stop: stop.clone(),
     });
     loop {
-        let accepted = tokio::select! {
-            () = stop.graceful.cancelled() => break,
-            accepted = accept(&listener) => accepted,
+        let next = async {
+            let permit = super::descriptors::acquire(unexpected_tls != UnexpectedTls::Close).await;
+            (permit, accept(&listener).await)
+        };
+        let Some((permit, accepted)) = stop.graceful.run_until_cancelled(next).await else {
+            break;
         };
         match accepted {
             Ok((stream, address)) => {
                 let server = Arc::clone(&server);
-                connections.spawn(async move { server.run(stream, address).await });
+                connections.spawn(async move {
+                    server.run(stream, address).await;
+                    drop(permit);
+                });
             }
             Err(error) => {
                 crate::warn!("embed/etcd.go:882", "failed to accept a connection", "error" => go::errno(&error));
@@ -216,7 +273,7 @@ pub async fn serve(
 }
 
 /// The next connection and the client's address, which a Unix socket does not have.
-async fn accept(listener: &Listener) -> io::Result<(Stream, Option<SocketAddr>)> {
+pub async fn accept(listener: &Listener) -> io::Result<(Stream, Option<SocketAddr>)> {
     match listener {
         Listener::Tcp(listener) => {
             let (stream, address) = listener.accept().await?;
@@ -232,20 +289,34 @@ struct Connections {
     tls: Option<TlsEndpoint>,
     unexpected_tls: UnexpectedTls,
     server: Server,
-    router: Router,
+    routes: Routes,
     stop: Stop,
 }
 
 impl Connections {
     async fn run(&self, mut stream: Stream, address: Option<SocketAddr>) {
+        let mut tls = self.tls.as_ref();
+        if tls.map_or(self.unexpected_tls == UnexpectedTls::Close, |tls| {
+            tls.optional
+        }) {
+            // The buffer holds a whole ClientHello: closing with unread data would send a reset.
+            let mut buffered = BufReader::with_capacity(4096, stream);
+            let start = self.stop.graceful.run_until_cancelled(buffered.fill_buf());
+            match start.await {
+                Some(Ok([first, ..])) if *first != TLS_HANDSHAKE => tls = None,
+                Some(Ok([_, ..])) if tls.is_some() => {}
+                _ => return,
+            }
+            stream = Box::new(buffered);
+        }
         let mut remote = Remote {
             address: address
                 .map(|address| address.to_string())
                 .unwrap_or_default(),
-            secure: self.tls.is_some(),
+            secure: tls.is_some(),
             common_name: None,
         };
-        if let Some(tls) = &self.tls {
+        if let Some(tls) = tls {
             let client = match net::tls::accept(tls.config.clone(), stream).await {
                 Ok(client) => client,
                 Err(error) => return tls.rejected(&remote.address, None, &error.to_string()),
@@ -257,29 +328,13 @@ impl Connections {
             }
             remote.common_name = common_name(&client.certificates);
             stream = client.stream;
-        } else if self.unexpected_tls == UnexpectedTls::Close {
-            // The buffer holds a whole ClientHello: closing with unread data would send a reset.
-            let mut buffered = BufReader::with_capacity(4096, stream);
-            let start = self
-                .stop
-                .graceful
-                .run_until_cancelled(buffered.fill_buf())
-                .await;
-            if !matches!(start, Some(Ok([first, ..])) if *first != TLS_HANDSHAKE) {
-                return;
-            }
-            stream = Box::new(buffered);
         }
-        let router = self.router.clone();
-        let handler: Handler = Arc::new(move |mut request| {
-            request.extensions_mut().insert(remote.clone());
-            let response = router.clone().oneshot(request.map(axum::body::Body::new));
-            Box::pin(async { response.await.unwrap_or_else(|never| match never {}) })
-        });
-        let graceful = Box::pin(self.stop.graceful.cancelled());
+        let handler = self.routes.handler(remote);
+        // Polling a token locks it, so each connection has its own.
+        let graceful = Box::pin(self.stop.graceful.child_token().cancelled_owned());
         tokio::select! {
             () = self.server.serve_until(stream, handler, graceful) => {}
-            () = self.stop.now.cancelled() => {}
+            () = self.stop.now.child_token().cancelled_owned() => {}
         }
     }
 }

@@ -156,6 +156,27 @@ fn reword(id: u64, message: &str, pairs: &Pairs) -> Vec<String> {
                 })
                 .collect();
         }
+        // The raft crate doesn't log a member's vote for itself.
+        became if became.starts_with("became ") && became.contains("candidate") => {
+            let kind = if became.contains("pre-") {
+                "MsgPreVoteResp"
+            } else {
+                "MsgVoteResp"
+            };
+            let term = became.rsplit(' ').next().unwrap_or_default();
+            return vec![
+                format!("{id:x} {became}"),
+                format!("{id:x} received {kind} from {id:x} at term {term}"),
+            ];
+        }
+        "restored snapshot" => format!(
+            "{id:x} [commit: {}, lastindex: {}, lastterm: {}] restored snapshot [index: {}, term: {}]",
+            pairs.get("commit"),
+            pairs.get("last_index"),
+            pairs.get("last_term"),
+            pairs.get("snapshot_index"),
+            pairs.get("snapshot_term")
+        ),
         made if made.starts_with("RawNode created") => return Vec::new(),
         higher if higher.starts_with("received a message with higher term from ") => format!(
             "{id:x} [term: {term}] received a {} message with higher term from {} [term: {}]",

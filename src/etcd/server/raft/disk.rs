@@ -1,18 +1,16 @@
 //! The WAL writer thread. Writes that arrive during a sync share the next one (group commit).
 
-use std::{
-    sync::mpsc::{self, Receiver, RecvTimeoutError},
-    thread::{self, JoinHandle},
-    time::Duration,
-};
+use std::{sync::Arc, time::Duration};
 
+use parking_lot::Mutex;
 use raft::eraftpb as lib;
-use tokio::sync::mpsc::UnboundedSender;
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 use wal::{Snapshotter, Wal};
 use wire::{raftpb as pb, walpb};
 
 use super::{convert, events::Done};
 use crate::measures::{measures, timed};
+use crate::rt;
 
 /// How often old segments and snapshots are removed (`purgeFileInterval`).
 const PURGE_INTERVAL: Duration = Duration::from_secs(30);
@@ -33,7 +31,13 @@ pub(crate) enum Job {
     Write(Write),
     /// Save a snapshot of the member's own state, then release what it replaces.
     SaveSnapshot(pb::Snapshot),
+    /// Remove old segments and snapshots.
+    Purge,
 }
+
+/// A hard state in which only the commit index is new. It needs no sync, so it isn't worth waking the
+/// thread, which appends it before its next job. It may only be set while no write is pending.
+pub(crate) type Deferred = Arc<Mutex<Option<pb::HardState>>>;
 
 /// The files, and how many old ones to keep.
 pub(crate) struct Disk {
@@ -41,52 +45,41 @@ pub(crate) struct Disk {
     pub(crate) snapshotter: Snapshotter,
     pub(crate) keep_segments: usize,
     pub(crate) keep_snapshots: usize,
+    pub(crate) deferred: Deferred,
 }
 
-/// Starts the thread; `watched` lives as long as it. It ends, with the log synced, when the sender is dropped.
-pub(crate) fn spawn(
-    disk: Disk,
-    done: UnboundedSender<Done>,
-    watched: impl Send + 'static,
-) -> std::io::Result<(mpsc::Sender<Job>, JoinHandle<()>)> {
-    let (sender, jobs) = mpsc::channel();
-    let handle = thread::Builder::new()
-        .name("etcd-wal".into())
-        .spawn(move || {
-            // This guard reports a panic when it is dropped during unwinding.
-            let _watched = watched;
-            if let Err(error) = run(disk, &jobs, &done) {
-                // The driver stops the member; if it is gone already, so are we.
-                let _ = done.send(Done::Failed(format!("the log can't be written: {error}")));
-            }
-        })?;
-    Ok((sender, handle))
+/// Asks the thread to purge, now and then regularly.
+pub(crate) async fn purge_regularly(jobs: UnboundedSender<Job>) {
+    while jobs.send(Job::Purge).is_ok() {
+        rt::sleep(PURGE_INTERVAL).await;
+    }
 }
 
-fn run(
+/// The thread's body. It ends, with the log synced, when all senders are dropped.
+pub(crate) async fn run(disk: Disk, jobs: UnboundedReceiver<Job>, done: UnboundedSender<Done>) {
+    if let Err(error) = work(disk, jobs, &done).await {
+        // The driver stops the member; if it is gone already, so are we.
+        let _ = done.send(Done::Failed(format!("the log can't be written: {error}")));
+    }
+}
+
+async fn work(
     mut disk: Disk,
-    jobs: &Receiver<Job>,
+    mut jobs: UnboundedReceiver<Job>,
     done: &UnboundedSender<Done>,
 ) -> Result<(), wal::Error> {
-    disk.purge()?;
-    loop {
-        let first = match jobs.recv_timeout(PURGE_INTERVAL) {
-            Ok(job) => job,
-            Err(RecvTimeoutError::Timeout) => {
-                disk.purge()?;
-                continue;
-            }
-            Err(RecvTimeoutError::Disconnected) => return disk.wal.close(),
-        };
+    while let Some(first) = jobs.recv().await {
         let mut batch = Batch::default();
         let rest = std::iter::from_fn(|| jobs.try_recv().ok()).take(MAX_BATCH);
         for job in std::iter::once(first).chain(rest) {
+            disk.append_deferred();
             match job {
                 Job::Write(write) if write.snapshot.is_none() => batch.add(&mut disk.wal, write),
                 Job::Write(write) => {
                     batch.settle(&mut disk.wal, done)?;
                     disk.install(write, done)?;
                 }
+                Job::Purge => disk.purge()?,
                 Job::SaveSnapshot(snapshot) => {
                     batch.settle(&mut disk.wal, done)?;
                     disk.save_snapshot(&snapshot)?;
@@ -96,6 +89,8 @@ fn run(
         }
         batch.settle(&mut disk.wal, done)?;
     }
+    disk.append_deferred();
+    disk.wal.close()
 }
 
 /// Writes that share a sync.
@@ -121,6 +116,10 @@ impl Batch {
         let Some(number) = self.number.take() else {
             return Ok(());
         };
+        #[cfg(test)]
+        if crate::testing::Bug::AcknowledgeBeforeSync.is_planted() {
+            let _ = done.send(Done::Persisted(number));
+        }
         let must_sync = std::mem::take(&mut self.must_sync);
         if must_sync {
             timed(&measures().wal_fsync, || wal.settle(true))?;
@@ -133,6 +132,12 @@ impl Batch {
 }
 
 impl Disk {
+    fn append_deferred(&mut self) {
+        if let Some(state) = self.deferred.lock().take() {
+            self.wal.append(&state, &[]);
+        }
+    }
+
     /// The file first, then the record in the log: a file without a record is ignored
     /// at the next start, a record without a file would stop it.
     fn save_snapshot(&mut self, snapshot: &pb::Snapshot) -> Result<(), wal::Error> {

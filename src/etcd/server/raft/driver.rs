@@ -1,17 +1,18 @@
 //! The raft loop: awaits an event, then decides synchronously.
 //!
-//! New entries go to the disk thread, committed entries to the apply thread, and messages to the
+//! New entries go to the disk thread, committed entries to the apply task, and messages to the
 //! transport. A leader sends appends in parallel with its own disk write (raft thesis, 10.2.1); a
 //! follower only responds once the data is durable.
+
+mod elections;
+mod proposals;
+mod retention;
 
 use std::{collections::VecDeque, sync::atomic::Ordering, time::Duration};
 
 use prost::Message as _;
 use raft::{ProgressState, RawNode, SnapshotStatus, StateRole, eraftpb as lib};
-use tokio::{
-    sync::mpsc,
-    time::{MissedTickBehavior, interval},
-};
+use tokio::sync::mpsc;
 use wire::raftpb as pb;
 
 use super::{
@@ -20,6 +21,7 @@ use super::{
     events::{ApplyJob, Done, Event, Outlets, RaftStatus},
     memory::MemoryLog,
 };
+use crate::rt;
 use crate::{error::EtcdError, progress::Outcome};
 
 /// Maximum size of a batch of proposals, in bytes.
@@ -44,6 +46,9 @@ pub(crate) struct Driver {
     /// Proposals waiting for a leader, with their request IDs.
     waiting: VecDeque<(u64, lib::Entry)>,
     lead: u64,
+    election_jitter_ticks: usize,
+    /// For how much longer this member keeps other members' proposals for its successor.
+    handover_ticks: usize,
     /// Entries up to here were committed before the start. A sole voter that has
     /// applied them needs no election timeout.
     campaign_after: Option<u64>,
@@ -69,6 +74,8 @@ impl Driver {
             in_flight: VecDeque::new(),
             waiting: VecDeque::new(),
             lead: 0,
+            election_jitter_ticks: 0,
+            handover_ticks: 0,
             campaign_after,
             catchup_entries,
             compactable: 0,
@@ -76,30 +83,36 @@ impl Driver {
         }
     }
 
-    /// Runs until `stop` completes, or fails with a fatal error.
+    /// Runs until it is cancelled or fails with a fatal error.
     pub(crate) async fn run(
         mut self,
         mut events: mpsc::Receiver<Event>,
         mut done: mpsc::UnboundedReceiver<Done>,
         heartbeat: Duration,
-        stop: impl Future<Output = ()>,
     ) -> Result<(), EtcdError> {
-        let mut ticker = interval(heartbeat);
-        ticker.set_missed_tick_behavior(MissedTickBehavior::Skip);
-        tokio::pin!(stop);
+        let mut due = rt::now();
+        let mut ticker = std::pin::pin!(rt::sleep_until(due));
         self.advance()?;
         loop {
             tokio::select! {
                 biased;
-                () = &mut stop => return Ok(()),
                 Some(first) = done.recv() => {
                     self.finished(first)?;
                     while let Ok(next) = done.try_recv() {
                         self.finished(next)?;
                     }
                 }
-                _ = ticker.tick() => self.tick(),
+                () = &mut ticker => {
+                    // Missed ticks are skipped.
+                    due = (due + heartbeat).max(rt::now() + heartbeat / 2);
+                    ticker.set(rt::sleep_until(due));
+                    self.tick();
+                }
                 Some(first) = events.recv() => {
+                    if matches!(first, Event::Propose { .. }) {
+                        // Let the other requests that have arrived join this batch.
+                        rt::yield_now().await;
+                    }
                     let mut batch = Vec::new();
                     self.handle(first, &mut batch);
                     for _ in 0..MAX_EVENTS {
@@ -114,38 +127,12 @@ impl Driver {
     }
 
     fn tick(&mut self) {
-        self.outlets
-            .progress
-            .ticked
-            .store(self.outlets.clock.monotonic(), Ordering::Relaxed);
-        // A follower whose disk is behind must not stand for election: raft relies on
-        // a candidate's log being on the disk.
-        if self.in_flight.is_empty() || self.node.raft.state == StateRole::Leader {
+        if self.may_campaign() || self.node.raft.state == StateRole::Leader {
+            self.randomize_election_timeout();
             self.node.tick();
         }
+        self.handover_ticks = self.handover_ticks.saturating_sub(1);
         self.retry();
-    }
-
-    /// Retries the queued proposals that still have a waiter.
-    fn retry(&mut self) {
-        if self.waiting.is_empty() {
-            return;
-        }
-        let leads = self.node.raft.state == StateRole::Leader;
-        let waiters = &self.outlets.waiters;
-        let wanted = |id: u64| {
-            if id == FORWARDED {
-                leads
-            } else {
-                waiters.has(id)
-            }
-        };
-        let batch = self
-            .waiting
-            .drain(..)
-            .filter(|(id, _)| wanted(*id))
-            .collect();
-        self.propose(batch);
     }
 
     fn handle(&mut self, event: Event, batch: &mut Vec<(u64, lib::Entry)>) {
@@ -157,15 +144,28 @@ impl Driver {
                 };
                 self.gather(id, entry, batch);
             }
+            Event::ProposeAsLeader { id, data, term } => {
+                let leads =
+                    self.node.raft.state == StateRole::Leader && self.node.raft.term == term;
+                if !leads || self.node.propose(Vec::new(), data.into()).is_err() {
+                    self.outlets
+                        .waiters
+                        .tell(id, Outcome::Dropped(EtcdError::NotLeader));
+                }
+            }
             Event::ProposeChange { id, change } => {
                 let entry = convert::change_proposal(change.encode_to_vec().into());
                 self.gather(id, entry, batch);
             }
             Event::Step(message) => self.step(*message),
+            Event::ReadIndex { .. } if self.is_removed_leader() => {}
             Event::ReadIndex { context } => {
                 self.node.read_index(context.to_be_bytes().to_vec());
             }
-            Event::TransferLeader { target } => self.node.transfer_leader(target),
+            Event::TransferLeader { target } => {
+                self.handover_ticks = 2 * self.node.raft.election_timeout();
+                self.node.transfer_leader(target);
+            }
             Event::ReportUnreachable { id } => self.node.report_unreachable(id),
             Event::ReportSnapshot { id, ok } => {
                 let status = if ok {
@@ -181,66 +181,22 @@ impl Driver {
         }
     }
 
-    fn gather(&mut self, id: u64, entry: lib::Entry, batch: &mut Vec<(u64, lib::Entry)>) {
-        batch.push((id, entry));
-        let size: usize = batch
-            .iter()
-            .map(|(_, entry)| convert::data_of(entry).len())
-            .sum();
-        if size >= MAX_PROPOSED {
-            self.propose(std::mem::take(batch));
-        }
-    }
-
-    /// Proposes a batch of entries. They are queued if raft would drop them because there is no
-    /// leader or a leadership transfer is in progress. A configuration change is also queued until
-    /// the previous one is applied, since raft would silently replace it with an empty entry.
-    fn propose(&mut self, batch: Vec<(u64, lib::Entry)>) {
-        let raft = &self.node.raft;
-        let mut blocked = raft.state == StateRole::Leader && raft.has_pending_conf();
-        let (later, batch): (Vec<_>, Vec<_>) = batch.into_iter().partition(|(_, entry)| {
-            let is_change = entry.get_entry_type() == lib::EntryType::EntryConfChange;
-            is_change && std::mem::replace(&mut blocked, true)
-        });
-        self.waiting.extend(later);
-        if batch.is_empty() {
-            return;
-        }
-        // Raft would drop it, and log that on every retry.
-        if raft.leader_id == 0 {
-            self.waiting.extend(batch);
-            return;
-        }
-        let mut message = lib::Message::default();
-        message.set_msg_type(lib::MessageType::MsgPropose);
-        message.from = self.node.raft.id;
-        message.entries = batch
-            .iter()
-            .map(|(_, entry)| entry.clone())
-            .collect::<Vec<_>>()
-            .into();
-        match self.node.raft.step(message) {
-            Ok(()) => {}
-            Err(raft::Error::ProposalDropped) => self.waiting.extend(batch),
-            Err(error) => {
-                for (id, _) in batch {
-                    let error = EtcdError::Storage(error.to_string());
-                    self.outlets.waiters.tell(id, Outcome::Dropped(error));
-                }
-            }
-        }
-    }
-
     fn step(&mut self, message: pb::Message) {
         let from = message.from;
         let Some(message) = convert::message_in(message) else {
             return;
         };
-        if message.msg_type == lib::MessageType::MsgPropose
-            && self.node.raft.state == StateRole::Leader
-        {
+        if !super::screen::admits(&self.node.raft, &message) {
+            crate::debug!("raft/node.go:356", "dropped an invalid raft message",
+                "from" => format!("{from:x}"));
+            return;
+        }
+        if message.msg_type == lib::MessageType::MsgPropose && self.keeps_forwarded() {
             let entries = message.entries.into_iter();
             return self.propose(entries.map(|entry| (FORWARDED, entry)).collect());
+        }
+        if self.must_ignore(message.msg_type) {
+            return;
         }
         // This member has lost entries that it had acknowledged, which would make raft panic.
         let (last, raft) = (self.node.raft.raft_log.last_index(), &self.node.raft);
@@ -250,6 +206,13 @@ impl Driver {
         {
             self.broken = Some(EtcdError::log_lost(message.commit, last));
             return;
+        }
+        #[cfg(test)]
+        if crate::testing::Bug::SkipTermCheck.is_planted()
+            && message.msg_type == lib::MessageType::MsgAppend
+        {
+            let term = message.term.max(raft.term);
+            return drop(self.node.step(lib::Message { term, ..message }));
         }
         let is_reply = message.msg_type == lib::MessageType::MsgAppendResponse;
         // A message that raft has no use for, such as a reply from a removed member.
@@ -271,9 +234,13 @@ impl Driver {
                 self.node.advance_apply_to(index);
                 self.retry();
             }
-            Done::Change { change, reply } => {
-                // The apply thread waits for the response.
-                let _ = reply.send(self.apply_change(&change));
+            Done::Change {
+                index,
+                change,
+                reply,
+            } => {
+                // The apply task waits for the response.
+                let _ = reply.send(self.apply_change(index, &change));
             }
             Done::SnapshotSaved(metadata) => {
                 let conf_state = convert::conf_state_in(metadata.conf_state);
@@ -288,34 +255,29 @@ impl Driver {
         Ok(())
     }
 
-    /// Compacts the in-memory log after a snapshot, but not while one is being sent: the follower
-    /// will need what comes right after it.
-    fn compact(&mut self) {
-        let busy = self
-            .outlets
-            .progress
-            .snapshots_in_flight
-            .load(Ordering::Relaxed)
-            != 0;
-        if self.compactable == 0 || busy {
-            return;
+    fn apply_change(
+        &mut self,
+        index: u64,
+        change: &pb::ConfChange,
+    ) -> Result<pb::ConfState, String> {
+        #[cfg(test)]
+        if crate::testing::Bug::SkipConfChange.is_planted()
+            && change.r#type() == pb::ConfChangeType::ConfChangeRemoveNode
+        {
+            return Ok(convert::conf_state_out(
+                self.node.raft.prs().conf().to_conf_state(),
+            ));
         }
-        let index = std::mem::take(&mut self.compactable).saturating_sub(self.catchup_entries);
-        let index = index.min(self.node.raft.raft_log.applied);
-        if index > 0 {
-            self.log.compact(index);
-            crate::info!("etcdserver/server.go:2524", "compacted Raft logs", "compact-index" => index);
-        }
-    }
-
-    fn apply_change(&mut self, change: &pb::ConfChange) -> Result<pb::ConfState, String> {
-        let state = match convert::conf_change_in(change) {
+        // Raft may be ahead of the apply task, with a snapshot that includes this change and later ones.
+        let superseded = index < self.node.raft.raft_log.first_index();
+        let state = match convert::conf_change_in(change).filter(|_| !superseded) {
             Some(change) => self
                 .node
                 .apply_conf_change(&change)
                 .map_err(|error| error.to_string())?,
             None => self.node.raft.prs().conf().to_conf_state(),
         };
+        self.publish_commit();
         Ok(convert::conf_state_out(state))
     }
 
@@ -333,7 +295,9 @@ impl Driver {
             }
             self.send(write.messages);
         }
-        self.node.on_persist_ready(number);
+        if !self.is_removed_leader() {
+            self.node.on_persist_ready(number);
+        }
     }
 
     /// Processes raft's `Ready` state.
@@ -343,36 +307,17 @@ impl Driver {
         }
         self.maybe_campaign();
         while self.node.has_ready() {
-            self.step_ready()?;
+            self.step_ready();
             self.maybe_campaign();
         }
         Ok(())
     }
 
-    fn maybe_campaign(&mut self) {
-        let raft = &self.node.raft;
-        let Some(after) = self.campaign_after else {
-            return;
-        };
-        if raft.raft_log.applied < after || !self.in_flight.is_empty() {
-            return;
-        }
-        let voters: Vec<_> = raft.prs().conf().voters().ids().iter().collect();
-        if voters.is_empty() {
-            return;
-        }
-        self.campaign_after = None;
-        if voters == [raft.id] && raft.leader_id == 0 {
-            // It can only vote for itself; a refusal shows as no leader.
-            let _ = self.node.campaign();
-        }
-    }
-
-    fn step_ready(&mut self) -> Result<(), EtcdError> {
+    fn step_ready(&mut self) {
         let mut ready = self.node.ready();
         // Publish the commit index before telling peers. A peer that has applied an entry and then
         // queries this member must find it waiting for that entry, even if our disk is slower.
-        self.committed(self.node.raft.raft_log.committed);
+        self.publish_commit();
         let new_state = ready.ss().map(|state| (state.leader_id, state.raft_state));
         if let Some((lead, role)) = new_state {
             self.new_state(lead, role == StateRole::Leader);
@@ -404,8 +349,9 @@ impl Driver {
             snapshot: snapshot.map(convert::snapshot_out),
         };
         let messages = ready.take_persisted_messages();
+        let must_sync = ready.must_sync();
         self.node.advance_append_async(ready);
-        self.write(write, messages)?;
+        self.write(write, must_sync, messages);
         if !committed.is_empty() {
             self.to_apply(ApplyJob::Entries(committed));
         }
@@ -413,29 +359,33 @@ impl Driver {
         if new_state.is_some_and(|(lead, _)| lead != 0) {
             self.retry();
         }
-        Ok(())
     }
 
-    fn write(&mut self, write: Write, messages: Vec<lib::Message>) -> Result<(), EtcdError> {
+    fn write(&mut self, write: Write, must_sync: bool, messages: Vec<lib::Message>) {
         let number = write.number;
-        let nothing =
-            write.hard_state.is_none() && write.entries.is_empty() && write.snapshot.is_none();
-        if nothing && self.in_flight.is_empty() {
+        if !must_sync && self.in_flight.is_empty() {
+            if write.hard_state.is_some() {
+                *self.outlets.deferred.lock() = write.hard_state;
+            }
             self.send(messages);
-            self.node.on_persist_ready(number);
-            return Ok(());
+            if !self.is_removed_leader() {
+                self.node.on_persist_ready(number);
+            }
+            return;
         }
         self.in_flight.push_back(InFlight {
             number,
             messages,
             snapshot: write.snapshot.clone(),
         });
-        let gone = |_| EtcdError::Storage("the log can't be written: its thread has ended".into());
-        self.outlets.disk.send(Job::Write(write)).map_err(gone)
+        // If the thread has exited, it has reported why, and this loop will stop too.
+        let _ = self.outlets.disk.send(Job::Write(write));
     }
 
     fn new_state(&mut self, lead: u64, leads: bool) {
         let progress = &self.outlets.progress;
+        let term = if leads { self.node.raft.term } else { 0 };
+        progress.leader_term.store(term, Ordering::Release);
         if !leads {
             self.outlets.store.lease_demote();
         }
@@ -454,19 +404,24 @@ impl Driver {
             .send_if_modified(|known| std::mem::replace(known, lead) != lead);
     }
 
-    fn committed(&self, index: u64) {
-        self.outlets
-            .progress
+    fn publish_commit(&self) {
+        let (raft, progress) = (&self.node.raft, &self.outlets.progress);
+        progress
             .committed
-            .fetch_max(index, Ordering::AcqRel);
+            .fetch_max(raft.raft_log.committed, Ordering::AcqRel);
+        let sole_leader = raft.state == StateRole::Leader
+            && raft.prs().is_singleton()
+            && raft.promotable()
+            && raft.commit_to_current_term();
+        progress.sole_leader.store(sole_leader, Ordering::Release);
     }
 
     fn to_apply(&self, job: ApplyJob) {
-        // If the apply thread has exited, it has reported why, and this loop will stop too.
+        // If the apply task has exited, it has reported why, and this loop will stop too.
         let _ = self.outlets.apply.send(job);
     }
 
-    /// Hands messages to the transport; snapshots are made by the apply thread.
+    /// Hands messages to the transport; snapshots are made by the apply task.
     fn send(&self, messages: Vec<lib::Message>) {
         if messages.is_empty() {
             return;

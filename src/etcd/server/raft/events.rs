@@ -1,13 +1,13 @@
 //! The raft loop's inputs and outputs.
 
-use std::sync::{Arc, mpsc as blocking};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use raft::eraftpb as lib;
 use tokio::sync::{mpsc, oneshot};
 use wire::raftpb as pb;
 
-use super::disk::Job;
+use super::disk::{Deferred, Job};
 use crate::{
     clock::Clock,
     network::Transport,
@@ -22,6 +22,12 @@ pub(crate) enum Event {
     Propose {
         id: u64,
         data: Bytes,
+    },
+    /// A decision of the leader of `term`. It is dropped instead of being queued or forwarded.
+    ProposeAsLeader {
+        id: u64,
+        data: Bytes,
+        term: u64,
     },
     ProposeChange {
         id: u64,
@@ -48,7 +54,7 @@ pub(crate) enum Event {
     },
 }
 
-/// Notifications from the disk and apply threads.
+/// Notifications from the disk thread and the apply task.
 pub(crate) enum Done {
     /// This write and all earlier ones are durable.
     Persisted(u64),
@@ -58,14 +64,15 @@ pub(crate) enum Done {
     Applied(u64),
     /// Apply a configuration change to raft and return the resulting configuration.
     Change {
+        index: u64,
         change: pb::ConfChange,
-        reply: blocking::SyncSender<Result<pb::ConfState, String>>,
+        reply: oneshot::Sender<Result<pb::ConfState, String>>,
     },
     /// A fatal error in the WAL or the state machine.
     Failed(String),
 }
 
-/// Work for the apply thread.
+/// Work for the apply task.
 pub(crate) enum ApplyJob {
     Entries(Vec<lib::Entry>),
     /// A snapshot from the leader, on the disk by now.
@@ -83,8 +90,9 @@ pub(crate) struct RaftStatus {
 
 /// The raft loop's output channels.
 pub(crate) struct Outlets {
-    pub(crate) disk: blocking::Sender<Job>,
-    pub(crate) apply: blocking::Sender<ApplyJob>,
+    pub(crate) disk: mpsc::UnboundedSender<Job>,
+    pub(crate) deferred: Deferred,
+    pub(crate) apply: mpsc::UnboundedSender<ApplyJob>,
     /// (context, index) of read indexes.
     pub(crate) reads: mpsc::UnboundedSender<(u64, u64)>,
     pub(crate) transport: Arc<dyn Transport>,

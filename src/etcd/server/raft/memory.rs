@@ -86,6 +86,11 @@ impl MemoryLog {
             return;
         };
         let keep = (first.index - inner.first()) as usize;
+        #[cfg(test)]
+        if crate::testing::Bug::TruncateWrongSuffix.is_planted() && keep < inner.entries.len() {
+            inner.entries.truncate(keep + 1);
+            return inner.entries.extend(entries[skip + 1..].iter().cloned());
+        }
         inner.entries.truncate(keep);
         inner.entries.extend(entries[skip..].iter().cloned());
     }
@@ -101,7 +106,7 @@ impl MemoryLog {
         inner.entries.clear();
     }
 
-    /// Notes that a snapshot of this member's own state was saved.
+    /// Notes that this member can send a snapshot at least as new as `index`.
     pub(crate) fn note_snapshot(&self, index: u64, term: u64, conf_state: ConfState) {
         let mut inner = self.lock();
         if index > inner.snapshot_index {

@@ -7,7 +7,7 @@ use wire::etcdserverpb::{
     MemberUpdateRequest, MemberUpdateResponse, cluster_server::Cluster,
 };
 
-use super::{Context, caller, status};
+use super::{Context, access::Access, caller, status};
 
 #[tonic::async_trait]
 impl Cluster for Context {
@@ -52,6 +52,8 @@ impl Cluster for Context {
         request: Request<MemberListRequest>,
     ) -> Result<Response<MemberListResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
+        self.require_since_3_6(&caller(&request), Access::User)
+            .await?;
         self.server
             .member_list(request.into_inner())
             .await

@@ -6,10 +6,19 @@ use wire::etcdserverpb::{
     PutResponse, RangeRequest, RangeResponse, TxnRequest, TxnResponse, kv_server::Kv,
 };
 
-use super::{Context, caller, status};
+use super::{Context, access::Access, caller, status};
 
 #[tonic::async_trait]
 impl Kv for Context {
+    type RangeStreamStream = super::range_stream::Chunks;
+
+    async fn range_stream(
+        &self,
+        request: Request<RangeRequest>,
+    ) -> Result<Response<Self::RangeStreamStream>, Status> {
+        super::range_stream::open(self, request).map(Response::new)
+    }
+
     async fn range(
         &self,
         request: Request<RangeRequest>,
@@ -57,6 +66,8 @@ impl Kv for Context {
         request: Request<CompactionRequest>,
     ) -> Result<Response<CompactionResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
+        self.require_since_3_6(&caller(&request), Access::Admin)
+            .await?;
         self.server
             .compact(&caller(&request), request.into_inner())
             .await

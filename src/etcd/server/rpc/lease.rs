@@ -1,19 +1,16 @@
 //! The `etcdserverpb.Lease` service.
 
-use tokio::sync::mpsc;
-use tokio_stream::wrappers::ReceiverStream;
-use tonic::{Request, Response, Status, Streaming};
+use futures_util::stream;
+use tonic::{Request, Response, Status};
 use wire::etcdserverpb::{
     LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest, LeaseKeepAliveResponse,
     LeaseLeasesRequest, LeaseLeasesResponse, LeaseRevokeRequest, LeaseRevokeResponse,
-    LeaseTimeToLiveRequest, LeaseTimeToLiveResponse, lease_server::Lease,
+    LeaseTimeToLiveRequest, LeaseTimeToLiveResponse,
 };
 
-use super::{Context, caller, status};
-use crate::server::EtcdError;
-
-/// Number of keepalive responses buffered for a slow client.
-const BUFFER: usize = 16;
+use super::framing::{Chunk, Requests, Responses, decode};
+use super::{Context, access::Access, caller, status};
+use crate::server::{Caller, EtcdError};
 
 fn not_found(error: &EtcdError) -> bool {
     matches!(
@@ -22,15 +19,14 @@ fn not_found(error: &EtcdError) -> bool {
     )
 }
 
-#[tonic::async_trait]
-impl Lease for Context {
-    type LeaseKeepAliveStream = ReceiverStream<Result<LeaseKeepAliveResponse, Status>>;
-
-    async fn lease_grant(
+impl Context {
+    pub(super) async fn lease_grant(
         &self,
         request: Request<LeaseGrantRequest>,
     ) -> Result<Response<LeaseGrantResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
+        self.require_since_3_6(&caller(&request), Access::User)
+            .await?;
         self.server
             .lease_grant(&caller(&request), request.into_inner())
             .await
@@ -38,11 +34,13 @@ impl Lease for Context {
             .map_err(|error| status(&error))
     }
 
-    async fn lease_revoke(
+    pub(super) async fn lease_revoke(
         &self,
         request: Request<LeaseRevokeRequest>,
     ) -> Result<Response<LeaseRevokeResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
+        self.require_since_3_6(&caller(&request), Access::User)
+            .await?;
         self.server
             .lease_revoke(&caller(&request), request.into_inner())
             .await
@@ -50,35 +48,37 @@ impl Lease for Context {
             .map_err(|error| status(&error))
     }
 
-    async fn lease_keep_alive(
+    pub(super) fn lease_keep_alive(
         &self,
-        request: Request<Streaming<LeaseKeepAliveRequest>>,
-    ) -> Result<Response<Self::LeaseKeepAliveStream>, Status> {
+        request: &Request<()>,
+        requests: Requests,
+    ) -> Result<Responses, Status> {
         let needs_leader = self.admit_stream(request.metadata(), false)?;
-        let (answers, stream) = mpsc::channel(BUFFER);
-        let context = self.clone();
-        let mut requests = request.into_inner();
-        tokio::spawn(async move {
-            let stopping = context.server.stopping();
-            let ended = tokio::select! {
-                () = answers.closed() => return,
-                () = stopping.cancelled() => Err(status(&EtcdError::Stopped)),
-                () = context.leader_lost(needs_leader) => Err(status(&EtcdError::NoLeader)),
-                ended = context.keep_alive(&mut requests, &answers) => ended,
+        let state = Box::new((
+            self.clone(),
+            caller(request),
+            requests,
+            self.interrupted(needs_leader),
+        ));
+        let responses = stream::unfold(state, |mut state| async move {
+            let (context, caller, requests, interrupted) = &mut *state;
+            let response = tokio::select! {
+                biased;
+                error = interrupted => Err(error),
+                response = context.renew_next(caller, requests) => response.transpose()?,
             };
-            if let Err(error) = ended {
-                // The client may have disconnected.
-                let _ = answers.send(Err(error)).await;
-            }
+            Some((response, state))
         });
-        Ok(Response::new(ReceiverStream::new(stream)))
+        Ok(Responses::Many(Box::pin(responses)))
     }
 
-    async fn lease_time_to_live(
+    pub(super) async fn lease_time_to_live(
         &self,
         request: Request<LeaseTimeToLiveRequest>,
     ) -> Result<Response<LeaseTimeToLiveResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
+        self.require_since_3_6(&caller(&request), Access::User)
+            .await?;
         let caller = caller(&request);
         let request = request.into_inner();
         let id = request.id;
@@ -97,40 +97,41 @@ impl Lease for Context {
         }
     }
 
-    async fn lease_leases(
+    pub(super) async fn lease_leases(
         &self,
         request: Request<LeaseLeasesRequest>,
     ) -> Result<Response<LeaseLeasesResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
+        self.require_since_3_6(&caller(&request), Access::AllLeases)
+            .await?;
         let mut response = self.server.lease_leases();
         self.server.fill(&mut response.header);
         Ok(Response::new(response))
     }
-}
 
-impl Context {
-    async fn keep_alive(
+    async fn renew_next(
         &self,
-        requests: &mut Streaming<LeaseKeepAliveRequest>,
-        answers: &mpsc::Sender<Result<LeaseKeepAliveResponse, Status>>,
-    ) -> Result<(), Status> {
-        while let Some(request) = requests.message().await? {
-            // The header is made first: a client must not see a revision at which
-            // the lease may already have been gone.
-            let mut answer = LeaseKeepAliveResponse {
-                id: request.id,
-                ..Default::default()
-            };
-            self.server.fill(&mut answer.header);
-            answer.ttl = match self.server.lease_keep_alive(request.id).await {
-                Ok(ttl) => ttl,
-                Err(error) if not_found(&error) => 0,
-                Err(error) => return Err(status(&error)),
-            };
-            if answers.send(Ok(answer)).await.is_err() {
-                break;
-            }
-        }
-        Ok(())
+        caller: &Caller,
+        requests: &mut Requests,
+    ) -> Result<Option<Chunk>, Status> {
+        let Some(message) = requests.next().await? else {
+            return Ok(None);
+        };
+        let request: LeaseKeepAliveRequest = decode(message)?;
+        self.require_since_3_6(caller, Access::Lease(request.id))
+            .await?;
+        // The header is made first: a client must not see a revision at which
+        // the lease may already have been gone.
+        let mut answer = LeaseKeepAliveResponse {
+            id: request.id,
+            ..Default::default()
+        };
+        self.server.fill(&mut answer.header);
+        answer.ttl = match self.server.lease_keep_alive(request.id).await {
+            Ok(ttl) => ttl,
+            Err(error) if not_found(&error) => 0,
+            Err(error) => return Err(status(&error)),
+        };
+        Chunk::of(&answer).map(Some)
     }
 }

@@ -11,10 +11,10 @@ use wire::etcdserverpb::{
     AlarmRequest, AlarmResponse, DefragmentRequest, DefragmentResponse, DowngradeRequest,
     DowngradeResponse, HashKvRequest, HashKvResponse, HashRequest, HashResponse, MoveLeaderRequest,
     MoveLeaderResponse, SnapshotRequest, SnapshotResponse, StatusRequest, StatusResponse,
-    maintenance_server::Maintenance,
+    alarm_request::AlarmAction, maintenance_server::Maintenance,
 };
 
-use super::{Context, caller, status};
+use super::{Context, access::Access, caller, status};
 use crate::{measures::measures, server::EtcdError};
 
 /// Snapshot chunk size in bytes, as in etcd.
@@ -33,6 +33,11 @@ impl Maintenance for Context {
         request: Request<AlarmRequest>,
     ) -> Result<Response<AlarmResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
+        let access = match request.get_ref().action() {
+            AlarmAction::Get => Access::User,
+            _ => Access::Admin,
+        };
+        self.require_since_3_6(&caller(&request), access).await?;
         self.server
             .alarm(&caller(&request), request.into_inner())
             .await
@@ -45,6 +50,8 @@ impl Maintenance for Context {
         request: Request<StatusRequest>,
     ) -> Result<Response<StatusResponse>, Status> {
         self.admit_unary(request.metadata(), true)?;
+        self.require_since_3_6(&caller(&request), Access::User)
+            .await?;
         Ok(Response::new(self.server.status()))
     }
 
@@ -54,14 +61,14 @@ impl Maintenance for Context {
     ) -> Result<Response<DefragmentResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
         self.admit_admin(&request).await?;
-        crate::info!("v3rpc/maintenance.go:90", "starting defragment");
+        crate::info!("v3rpc/maintenance.go:92", "starting defragment");
         let stop = self.server.config().stop_grpc_service_on_defrag;
         let _defragmenting = self.serving.defragmenting(stop);
         if let Err(error) = self.server.defragment().await {
             crate::warn!("v3rpc/maintenance.go:95", "failed to defragment", "error" => error.to_string());
             return Err(status(&error));
         }
-        crate::info!("v3rpc/maintenance.go:98", "finished defragment");
+        crate::info!("v3rpc/maintenance.go:100", "finished defragment");
         Ok(Response::new(DefragmentResponse::default()))
     }
 
@@ -95,13 +102,21 @@ impl Maintenance for Context {
         // A learner has a whole database too.
         self.admit_stream(request.metadata(), true)?;
         self.admit_admin(&request).await?;
+        // Each stream blocks a thread of the pool that reads also use.
+        static STREAMS: tokio::sync::Semaphore = tokio::sync::Semaphore::const_new(32);
+        let permit = STREAMS
+            .try_acquire()
+            .map_err(|_| status(&EtcdError::TooManyRequests))?;
         let snapshot = self
             .server
             .snapshot()
             .await
             .map_err(|error| status(&error))?;
         let (pieces, stream) = mpsc::channel(BUFFER);
-        tokio::task::spawn_blocking(move || send_snapshot(&snapshot, pieces));
+        tokio::task::spawn_blocking(move || {
+            send_snapshot(&snapshot, pieces);
+            drop(permit);
+        });
         Ok(Response::new(ReceiverStream::new(stream)))
     }
 
@@ -110,6 +125,8 @@ impl Maintenance for Context {
         request: Request<MoveLeaderRequest>,
     ) -> Result<Response<MoveLeaderResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
+        self.require_since_3_6(&caller(&request), Access::Admin)
+            .await?;
         self.server
             .move_leader(request.into_inner().target_id)
             .await
@@ -122,6 +139,8 @@ impl Maintenance for Context {
         request: Request<DowngradeRequest>,
     ) -> Result<Response<DowngradeResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
+        self.require_since_3_6(&caller(&request), Access::Admin)
+            .await?;
         self.server
             .downgrade(request.get_ref())
             .await
@@ -139,6 +158,7 @@ impl Context {
             Err(refused) => refused,
         };
         Err(match refused {
+            _ if etcd_line::since_3_6() => status(&refused),
             EtcdError::State(State::UserEmpty) => Status::unknown("auth: user name is empty"),
             EtcdError::State(State::UserNotFound) => Status::unknown("auth: user not found"),
             EtcdError::State(State::PermissionDenied) => Status::unknown("auth: permission denied"),
@@ -154,10 +174,14 @@ impl Context {
 fn send_snapshot(snapshot: &bolt::ReadTx, pieces: Pieces) {
     let (total, started) = (snapshot.size_bytes(), Instant::now());
     crate::info!(
-        "v3rpc/maintenance.go:131", "sending database snapshot to client",
+        "v3rpc/maintenance.go:130", "sending database snapshot to client",
         "total-bytes" => total, "size" => go::humanize::bytes(total),
     );
+    let version = mvcc::storage_version(snapshot).unwrap_or_default();
     let mut out = PieceWriter {
+        version: version
+            .filter(|_| etcd_line::since_3_6())
+            .unwrap_or_default(),
         pieces,
         buffer: BytesMut::new(),
         left: total,
@@ -174,17 +198,18 @@ fn send_snapshot(snapshot: &bolt::ReadTx, pieces: Pieces) {
     }
     let sum = Bytes::copy_from_slice(&out.hash.finalize());
     crate::info!(
-        "v3rpc/maintenance.go:174", "sending database sha256 checksum to client",
+        "v3rpc/maintenance.go:170", "sending database sha256 checksum to client",
         "total-bytes" => total, "checksum-size" => sum.len(),
     );
     let last = SnapshotResponse {
         blob: sum,
+        version: out.version,
         ..SnapshotResponse::default()
     };
     if out.pieces.blocking_send(Ok(last)).is_ok() {
         measures().backend_snapshot.observe(started.elapsed());
         crate::info!(
-            "v3rpc/maintenance.go:183", "successfully sent database snapshot to client",
+            "v3rpc/maintenance.go:179", "successfully sent database snapshot to client",
             "total-bytes" => total, "size" => go::humanize::bytes(total),
             "took" => go::duration(started.elapsed()),
         );
@@ -193,6 +218,8 @@ fn send_snapshot(snapshot: &bolt::ReadTx, pieces: Pieces) {
 
 /// Splits the output into 32 KiB chunks.
 struct PieceWriter {
+    /// The storage version; empty before 3.6.
+    version: String,
     pieces: Pieces,
     buffer: BytesMut,
     left: u64,
@@ -209,6 +236,7 @@ impl PieceWriter {
         self.left = self.left.saturating_sub(blob.len() as u64);
         let piece = SnapshotResponse {
             remaining_bytes: self.left,
+            version: self.version.clone(),
             blob,
             ..SnapshotResponse::default()
         };
@@ -247,6 +275,7 @@ mod tests {
             pieces,
             buffer: BytesMut::new(),
             left: total as u64,
+            version: String::new(),
             hash: Sha256::new(),
         };
         for chunk in vec![1_u8; total].chunks(1000) {

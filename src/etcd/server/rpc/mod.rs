@@ -1,39 +1,34 @@
 //! etcd's v3 gRPC services on a [`Server`] (`server/etcdserver/api/v3rpc`).
 
+mod access;
 mod auth;
+mod backlog;
 mod cluster;
 mod concurrency;
+mod counts;
+mod framing;
 mod health;
 mod kv;
 mod lease;
 mod maintenance;
+mod range_stream;
+mod routes;
 mod watch;
 
 use std::{sync::Arc, time::Duration};
 
 use parking_lot::RwLock;
-use tonic::{Code, Request, Status, metadata::MetadataMap, service::Routes};
-use wire::{
-    etcdserverpb::{
-        auth_server::AuthServer, cluster_server::ClusterServer, kv_server::KvServer,
-        lease_server::LeaseServer, maintenance_server::MaintenanceServer,
-        watch_server::WatchServer,
-    },
-    healthpb::health_server::HealthServer,
-    v3electionpb::election_server::ElectionServer,
-    v3lockpb::lock_server::LockServer,
-};
+use tonic::{Code, Request, Status, metadata::MetadataMap};
+
+pub(crate) use counts::time_calls;
 
 use crate::{
-    http::serve::Remote,
     metrics::{self, Cell},
     server::{Caller, EtcdError, Server},
 };
 
 /// Allowance in bytes for gRPC overhead, on top of `--max-request-bytes`.
 const GRPC_OVERHEAD: usize = 512 * 1024;
-/// Maximum response size in bytes.
-const MAX_SEND: usize = i32::MAX as usize;
 /// Election timeouts without a leader after which streams that need one are ended.
 const MAX_NO_LEADER: u32 = 3;
 
@@ -47,6 +42,7 @@ pub struct Context {
     request_limit: usize,
     requests: Arc<RequestCounts>,
     serving: health::Serving,
+    backlog: backlog::Backlog,
 }
 
 /// The counters of requests by kind and the version that the client names, looked
@@ -93,7 +89,7 @@ impl Context {
         let config = server.config();
         let request_limit = config.max_request_bytes.saturating_add(GRPC_OVERHEAD);
         let election = Duration::from_millis(config.election_ms);
-        tokio::spawn(look_after_leader(
+        crate::rt::spawn(look_after_leader(
             server.clone(),
             Arc::clone(&leader_losses),
             election,
@@ -105,37 +101,16 @@ impl Context {
             request_limit,
             requests: Arc::default(),
             serving: health::Serving::new(),
+            backlog: backlog::Backlog::default(),
         }
     }
 
-    /// All services.
-    #[must_use]
-    pub fn routes(&self) -> Routes {
-        let limit = self.request_limit;
-        let mut routes = Routes::builder();
-        routes
-            .add_service(
-                KvServer::new(self.clone())
-                    .max_decoding_message_size(limit)
-                    .max_encoding_message_size(MAX_SEND),
-            )
-            .add_service(
-                WatchServer::new(self.clone())
-                    .max_decoding_message_size(limit)
-                    .max_encoding_message_size(MAX_SEND),
-            )
-            .add_service(
-                LeaseServer::new(self.clone())
-                    .max_decoding_message_size(limit)
-                    .max_encoding_message_size(MAX_SEND),
-            )
-            .add_service(ClusterServer::new(self.clone()).max_decoding_message_size(limit))
-            .add_service(AuthServer::new(self.clone()).max_decoding_message_size(limit))
-            .add_service(MaintenanceServer::new(self.clone()).max_decoding_message_size(limit))
-            .add_service(HealthServer::new(self.clone()).max_decoding_message_size(limit))
-            .add_service(LockServer::new(self.clone()).max_decoding_message_size(limit))
-            .add_service(ElectionServer::new(self.clone()).max_decoding_message_size(limit));
-        routes.routes()
+    /// A clone with its own budget for unread responses.
+    pub(crate) fn for_connection(&self) -> Self {
+        Self {
+            backlog: backlog::Backlog::default(),
+            ..self.clone()
+        }
     }
 
     /// The checks of etcd's unary interceptor. `learner` is whether a learner may serve the
@@ -168,6 +143,18 @@ impl Context {
         Ok(needs_leader)
     }
 
+    /// Completes with an error when the server ends a stream.
+    fn interrupted(&self, needs_leader: bool) -> net::BoxFuture<'static, Status> {
+        let (context, stopping) = (self.clone(), self.server.stopping().child_token());
+        Box::pin(async move {
+            tokio::select! {
+                    biased;
+                () = stopping.cancelled() => status(&EtcdError::Stopped),
+                    () = context.leader_lost(needs_leader) => status(&EtcdError::NoLeader),
+            }
+        })
+    }
+
     /// Completes when streams that require a leader must be closed.
     async fn leader_lost(&self, needed: bool) {
         if needed {
@@ -180,6 +167,10 @@ impl Context {
     }
 }
 
+/// A request extension: the common name in the client's verified certificate.
+#[derive(Clone)]
+pub(crate) struct CommonName(pub(crate) String);
+
 /// Identifies the caller from a request's metadata and connection.
 fn caller<T>(request: &Request<T>) -> Caller {
     let metadata = request.metadata();
@@ -187,10 +178,10 @@ fn caller<T>(request: &Request<T>) -> Caller {
     let token = metadata
         .get("token")
         .or_else(|| metadata.get("authorization"));
-    let remote = request.extensions().get::<Remote>();
+    let name = request.extensions().get::<CommonName>();
     Caller::client(
         token.map(|token| String::from_utf8_lossy(token.as_encoded_bytes()).into_owned()),
-        remote.and_then(|remote| remote.common_name.clone()),
+        name.map(|name| name.0.clone()),
     )
 }
 
@@ -210,8 +201,9 @@ async fn look_after_leader(
     let mut missing = 0;
     loop {
         tokio::select! {
+            biased;
             () = stopping.cancelled() => return,
-            () = tokio::time::sleep(election) => {}
+            () = crate::rt::sleep(election) => {}
         }
         missing = if server.leader() == 0 { missing + 1 } else { 0 };
         if missing >= MAX_NO_LEADER {

@@ -1,34 +1,34 @@
 //! `etcdserverpb.Watch` (`v3rpc/watch.go`).
 
 use std::{
-    collections::{HashMap, HashSet},
+    collections::{HashMap, HashSet, VecDeque},
     sync::Arc,
     time::Duration,
 };
 
-use mvcc::{Wake, WatchEvents, WatchStream};
+use futures_util::stream;
+use mvcc::{SharedEvents, Wake, WatchEvents, WatchStream};
+use net::BoxFuture;
 use prost::Message;
-use tokio::{
-    sync::{Notify, mpsc},
-    time,
-};
-use tokio_stream::wrappers::ReceiverStream;
-use tonic::{Request, Response, Status, Streaming};
+use tokio::sync::Notify;
+use tonic::{Request, Status};
 use wire::etcdserverpb::{
     WatchCancelRequest, WatchCreateRequest, WatchRequest, WatchResponse,
-    watch_request::RequestUnion, watch_server::Watch,
+    watch_request::RequestUnion,
 };
 
+use super::framing::{Chunk, Requests, Responses, decode};
 use super::{Context, caller, status};
 use crate::{
     measures::measures,
+    rt,
     server::{Caller, EtcdError},
 };
 
 /// The watch ID that means "none" or "all of the stream's watches".
 const NO_WATCH: i64 = -1;
-/// Number of responses buffered for a slow client.
-const BUFFER: usize = 16;
+/// Responses are sent together until they reach this size.
+const CHUNK_BYTES: usize = 32 * 1024;
 /// Responses taken at once from the hub.
 const TAKE: usize = 64;
 
@@ -49,33 +49,33 @@ impl Wake for Waker {
     }
 }
 
-#[tonic::async_trait]
-impl Watch for Context {
-    type WatchStream = ReceiverStream<Result<WatchResponse, Status>>;
-
-    async fn watch(
-        &self,
-        request: Request<Streaming<WatchRequest>>,
-    ) -> Result<Response<Self::WatchStream>, Status> {
-        let needs_leader = self.admit_stream(request.metadata(), false)?;
-        let caller = caller(&request);
-        let (responses, stream) = mpsc::channel(BUFFER);
-        let waker = Arc::new(Waker::default());
-        let session = Session {
-            watches: self
-                .server
-                .watch_stream(Arc::clone(&waker) as Arc<dyn Wake>),
-            context: self.clone(),
-            caller,
-            waker,
-            responses,
-            progress: HashMap::new(),
-            fragment: HashSet::new(),
-        };
-        let requests = request.into_inner();
-        tokio::spawn(session.run(requests, needs_leader));
-        Ok(Response::new(ReceiverStream::new(stream)))
-    }
+pub(super) fn open(
+    context: &Context,
+    request: &Request<()>,
+    requests: Requests,
+) -> Result<Responses, Status> {
+    let needs_leader = context.admit_stream(request.metadata(), false)?;
+    let period = with_jitter(context.watch_progress);
+    let waker = Arc::new(Waker::default());
+    let session = Box::new(Session {
+        watches: context.server.watch_stream(waker.clone()),
+        context: context.clone(),
+        caller: caller(request),
+        waker,
+        requests,
+        half_closed: false,
+        interrupted: context.interrupted(needs_leader),
+        progress_due: Box::pin(rt::sleep(period)),
+        period,
+        taken: VecDeque::new(),
+        output: Chunk::default(),
+        progress: HashMap::new(),
+        fragment: HashSet::new(),
+    });
+    let responses = stream::unfold(session, |mut session| async move {
+        Some((session.next().await, session))
+    });
+    Ok(Responses::Many(Box::pin(responses)))
 }
 
 /// One client stream with its watches.
@@ -84,77 +84,49 @@ struct Session {
     caller: Caller,
     watches: WatchStream,
     waker: Arc<Waker>,
-    responses: mpsc::Sender<Result<WatchResponse, Status>>,
+    requests: Requests,
+    /// Whether the client has closed its sending side. It still receives events.
+    half_closed: bool,
+    interrupted: BoxFuture<'static, Status>,
+    progress_due: BoxFuture<'static, ()>,
+    period: Duration,
+    /// Responses from the hub that haven't been encoded yet.
+    taken: VecDeque<WatchEvents<SharedEvents>>,
+    output: Chunk,
     /// Watches that want progress notifications; false if events were sent since the last.
     progress: HashMap<i64, bool>,
     /// Watches that want large responses fragmented.
     fragment: HashSet<i64>,
 }
 
-/// The client disconnected.
-struct Gone;
-
-enum Next {
-    Request(Option<WatchRequest>),
-    Events,
-    Progress,
-    End(Status),
-}
-
 impl Session {
-    async fn run(mut self, mut requests: Streaming<WatchRequest>, needs_leader: bool) {
-        let period = with_jitter(self.context.watch_progress);
-        let mut ticks = time::interval_at(time::Instant::now() + period, period);
-        ticks.set_missed_tick_behavior(time::MissedTickBehavior::Delay);
-        let context = self.context.clone();
-        let stopping = context.server.stopping();
-        let lost = context.leader_lost(needs_leader);
-        tokio::pin!(lost);
-        let mut asking = true;
-        loop {
-            let next = tokio::select! {
-                () = self.responses.closed() => return,
-                () = stopping.cancelled() => Next::End(status(&EtcdError::Stopped)),
-                () = &mut lost => Next::End(status(&EtcdError::NoLeader)),
-                request = requests.message(), if asking => match request {
-                    Ok(request) => Next::Request(request),
-                    Err(error) => Next::End(error),
+    /// Waits for the next responses.
+    async fn next(&mut self) -> Result<Chunk, Status> {
+        // These go first, so that no event follows its watch's cancellation.
+        self.deliver()?;
+        while self.output.size_bytes() == 0 {
+            tokio::select! {
+                biased;
+                error = &mut self.interrupted => return Err(error),
+                () = &mut self.progress_due => self.note_progress(),
+                request = self.requests.next(), if !self.half_closed => match request? {
+                    Some(request) => self.answer(decode(request)?).await?,
+                    None => self.half_closed = true,
                 },
-                () = self.waker.notified() => Next::Events,
-                _ = ticks.tick() => Next::Progress,
-            };
-            let done = match next {
-                Next::Request(Some(request)) => self.answer(request).await,
-                // The client has closed its sending side but is still receiving.
-                Next::Request(None) => {
-                    asking = false;
-                    Ok(())
-                }
-                Next::Events => self.deliver().await,
-                Next::Progress => {
-                    self.note_progress();
-                    Ok(())
-                }
-                Next::End(error) => {
-                    // The client may have disconnected.
-                    let _ = self.responses.send(Err(error)).await;
-                    return;
-                }
-            };
-            if done.is_err() {
-                return;
+                () = self.waker.notified() => self.take()?,
             }
         }
+        Ok(std::mem::take(&mut self.output))
     }
 
-    async fn send(&self, response: WatchResponse) -> Result<(), Gone> {
-        self.responses.send(Ok(response)).await.map_err(|_| Gone)
+    fn send(&mut self, response: WatchResponse) -> Result<(), Status> {
+        self.output.push(&response, &[])
     }
 
-    async fn answer(&mut self, request: WatchRequest) -> Result<(), Gone> {
+    async fn answer(&mut self, request: WatchRequest) -> Result<(), Status> {
         match request.request_union {
             Some(RequestUnion::CreateRequest(create)) => self.create(create).await,
-            Some(RequestUnion::CancelRequest(cancel)) => self.cancel(cancel).await,
+            Some(RequestUnion::CancelRequest(cancel)) => self.cancel(cancel),
             Some(RequestUnion::ProgressRequest(_)) => {
                 // As in the reference, there is no answer while a watch still catches up.
                 self.watches.progress_all();
@@ -165,16 +137,19 @@ impl Session {
     }
 
     /// etcd's reason for rejecting a watch, if any.
-    async fn refusal(&self, request: &WatchCreateRequest) -> Option<String> {
+    async fn refusal(&mut self, request: &WatchCreateRequest) -> Option<String> {
         use mvcc::Error as State;
         let key: &[u8] = match &request.key[..] {
             [] => &[0],
             key => key,
         };
+        if request.start_revision < 0 && etcd_line::since_3_6() {
+            return Some(State::Compacted.to_string());
+        }
         // By this point etcd 3.5.16 has replaced an unbounded end with an empty one, so it only
         // checks the first key.
         let range_end: &[u8] = match &request.range_end[..] {
-            [0] => &[],
+            [0] if !etcd_line::since_3_6() => &[],
             end => end,
         };
         let permitted = self
@@ -197,19 +172,17 @@ impl Session {
         Some(format!("rpc error: code = {code} desc = {told}"))
     }
 
-    async fn create(&mut self, request: WatchCreateRequest) -> Result<(), Gone> {
+    async fn create(&mut self, request: WatchCreateRequest) -> Result<(), Status> {
         if let Some(cancel_reason) = self.refusal(&request).await {
             let server = &self.context.server;
-            return self
-                .send(WatchResponse {
-                    header: Some(server.header_at(server.store().revision())),
-                    watch_id: NO_WATCH,
-                    created: true,
-                    canceled: true,
-                    cancel_reason,
-                    ..WatchResponse::default()
-                })
-                .await;
+            return self.send(WatchResponse {
+                header: Some(server.header_at(server.store().revision())),
+                watch_id: NO_WATCH,
+                created: true,
+                canceled: true,
+                cancel_reason,
+                ..WatchResponse::default()
+            });
         }
         let (id, revision, failure) = match self.watches.create(&request) {
             Ok((id, revision)) => {
@@ -235,10 +208,9 @@ impl Session {
             cancel_reason: failure.unwrap_or_default(),
             ..WatchResponse::default()
         })
-        .await
     }
 
-    async fn cancel(&mut self, request: WatchCancelRequest) -> Result<(), Gone> {
+    fn cancel(&mut self, request: WatchCancelRequest) -> Result<(), Status> {
         let id = request.watch_id;
         if !self.watches.cancel(id) {
             return Ok(());
@@ -255,36 +227,56 @@ impl Session {
             canceled: true,
             ..WatchResponse::default()
         })
-        .await
     }
 
-    async fn deliver(&mut self) -> Result<(), Gone> {
-        let taken = match self.watches.take(TAKE) {
-            Ok(taken) => taken,
-            Err(error) => {
-                // The client may have disconnected.
-                let _ = self.responses.send(Err(status(&error.into()))).await;
-                return Err(Gone);
-            }
-        };
-        if !taken.is_empty() {
-            // There may be more; requests come first.
+    fn take(&mut self) -> Result<(), Status> {
+        let taken = self.watches.take_shared(TAKE);
+        self.taken = taken.map_err(|error| status(&error.into()))?.into();
+        #[cfg(test)]
+        if crate::testing::Bug::ReorderEvents.is_planted() {
+            self.taken.make_contiguous().reverse();
+        }
+        measures().events_pending.add(self.pending_events());
+        if !self.taken.is_empty() {
+            // There may be more.
             self.waker.wake();
         }
-        for ready in taken {
-            let (id, had_events) = (ready.watch_id, !ready.events.is_empty());
-            let count = ready.events.len() as u64;
-            let _pending = Pending::new(count);
-            let response = self.response(ready);
+        self.deliver()
+    }
+
+    fn pending_events(&self) -> u64 {
+        self.taken
+            .iter()
+            .map(|ready| ready.events.len() as u64)
+            .sum()
+    }
+
+    /// Encodes up to a chunk of the responses that were taken.
+    fn deliver(&mut self) -> Result<(), Status> {
+        while self.output.size_bytes() < CHUNK_BYTES
+            && let Some(ready) = self.taken.pop_front()
+        {
+            let (id, count) = (ready.watch_id, ready.events.len() as u64);
+            measures().events_pending.sub(count);
+            let mut response = WatchResponse {
+                header: Some(self.context.server.header_at(ready.revision)),
+                watch_id: id,
+                canceled: ready.compact_revision != 0,
+                compact_revision: ready.compact_revision,
+                ..WatchResponse::default()
+            };
             if self.fragment.contains(&id) {
+                response.events = ready.events.to_vec();
                 for part in fragments(response, self.context.request_limit) {
-                    self.send(part).await?;
+                    self.send(part)?;
                 }
             } else {
-                self.send(response).await?;
+                self.output.push(&response, ready.events.encoded())?;
             }
             measures().events.add(count);
-            if had_events && let Some(due) = self.progress.get_mut(&id) {
+            if count > 0
+                && let Some(due) = self.progress.get_mut(&id)
+            {
                 // The events make a progress notification unnecessary.
                 *due = false;
             }
@@ -292,18 +284,8 @@ impl Session {
         Ok(())
     }
 
-    fn response(&self, ready: WatchEvents) -> WatchResponse {
-        WatchResponse {
-            header: Some(self.context.server.header_at(ready.revision)),
-            watch_id: ready.watch_id,
-            canceled: ready.compact_revision != 0,
-            compact_revision: ready.compact_revision,
-            events: ready.events,
-            ..WatchResponse::default()
-        }
-    }
-
     fn note_progress(&mut self) {
+        self.progress_due = Box::pin(rt::sleep(self.period));
         for (id, due) in &mut self.progress {
             if *due {
                 self.watches.progress(*id);
@@ -313,12 +295,15 @@ impl Session {
     }
 }
 
+impl Drop for Session {
+    fn drop(&mut self) {
+        measures().events_pending.sub(self.pending_events());
+    }
+}
+
 /// Adds up to 10%, so that streams created together don't all fire at once.
 fn with_jitter(period: Duration) -> Duration {
-    let mut byte = [0];
-    // Failure only means no jitter.
-    let _ = getrandom::fill(&mut byte);
-    period + period.mul_f64(f64::from(byte[0]) / 2560.0)
+    period + period / 1000 * rt::random(0..100) as u32
 }
 
 /// Splits a response so that each part is smaller than `limit` bytes or holds one event.
@@ -345,22 +330,6 @@ fn fragments(mut response: WatchResponse, limit: usize) -> Vec<WatchResponse> {
     part.fragment = false;
     parts.push(part);
     parts
-}
-
-/// A guard that counts events as pending until it is dropped.
-struct Pending(u64);
-
-impl Pending {
-    fn new(count: u64) -> Self {
-        measures().events_pending.add(count);
-        Self(count)
-    }
-}
-
-impl Drop for Pending {
-    fn drop(&mut self) {
-        measures().events_pending.sub(self.0);
-    }
 }
 
 #[cfg(test)]

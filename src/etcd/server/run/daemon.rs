@@ -10,7 +10,7 @@ use std::{
 };
 
 /// Sends `READY=1` to the socket that `NOTIFY_SOCKET` names; nothing if it names none.
-pub(super) fn notify_ready() {
+pub fn notify_ready() {
     crate::info!("etcdmain/main.go:44", "notifying init daemon");
     match send() {
         Ok(()) => crate::info!("etcdmain/main.go:50", "successfully notified init daemon"),

@@ -2,6 +2,7 @@
 
 mod auto_tls;
 mod daemon;
+mod discovery;
 mod host;
 mod ports;
 mod say;
@@ -12,18 +13,23 @@ mod tests;
 use std::{collections::BTreeMap, ffi::OsString, fs, process::ExitCode};
 
 use serde_json::Value;
+use signal_hook::{
+    consts::{SIGINT, SIGTERM},
+    low_level::emulate_default_handler,
+};
+
+pub use daemon::notify_ready;
 
 use crate::{
     flags::{self, Asked, EnvNote, Options, Trouble, Values},
     log::{self, Level},
-    version::VERSION,
 };
 
 /// Runs a member until it is told to stop. `args[0]` is the program's name.
 ///
 /// The exit status is etcd's: 0 after `--version`, `--help` or when the member was removed from its
-/// cluster, 2 for invalid flags, 1 for all other errors, 143 and 130 after SIGTERM and SIGINT (0 as
-/// PID 1).
+/// cluster, 2 for invalid flags, 1 for all other errors. After SIGTERM or SIGINT, the process shuts
+/// down and then dies of that signal (or exits with 0 as PID 1).
 #[must_use]
 pub fn run(args: Vec<OsString>) -> ExitCode {
     let args: Vec<String> = args
@@ -45,22 +51,20 @@ fn configure(args: &[String]) -> Configured {
     // Until the flags say otherwise, everything from info upward goes to standard error.
     let _ = log::install(Level::Info, &[log::Output::Stderr]);
     let words = args.get(1..).unwrap_or_default();
-    if let Some(command @ ("gateway" | "grpc-proxy")) = words.first().map(String::as_str) {
-        eprintln!(
-            "Error: the proxy \"etcd {command}\" is not supported by this server; connect clients directly to the members"
-        );
-        return Configured::Done(ExitCode::FAILURE);
-    }
+
     let values = match flags::command_line(words) {
         Ok(Asked::Run(values)) => Ok(values),
         Ok(Asked::Help) => {
             eprintln!("{}", flags::USAGE);
-            println!("{}", flags::HELP.trim_end_matches('\n').to_owned() + "\n");
+            println!("{}", flags::help());
             return Configured::Done(ExitCode::SUCCESS);
         }
         Err(Trouble::Usage(text)) => {
             eprintln!("{text}\n{}", flags::USAGE);
             return Configured::Done(ExitCode::from(2));
+        }
+        Err(Trouble::Stray(word)) if etcd_line::since_3_6() => {
+            Err(format!("{word:?} is not a valid flag"))
         }
         Err(Trouble::Stray(word)) => Err(format!("'{word}' is not a valid flag")),
     };
@@ -72,8 +76,7 @@ fn configure(args: &[String]) -> Configured {
     }
     let read = values.and_then(read_settings);
     let options = read.and_then(|mut values| {
-        let logging = flags::logging(&values)?;
-        log::install(logging.level, &logging.outputs).map_err(|error| error.to_string())?;
+        start_logging(&mut values)?;
         let host = host::default_host();
         let used = match &host {
             Ok(host) => values.advertise(host)?,
@@ -108,6 +111,20 @@ fn configure(args: &[String]) -> Configured {
     }
 }
 
+/// Sets up the log, and warns there about deprecated flags.
+fn start_logging(values: &mut Values) -> Result<(), String> {
+    let warnings = flags::translate(values)?;
+    let logging = flags::logging(values)?;
+    log::install(logging.level, &logging.outputs).map_err(|error| error.to_string())?;
+    if values.text("log-format") == "console" {
+        log::use_console_format();
+    }
+    for warning in &warnings {
+        crate::warn!("etcdmain/config.go:270", warning);
+    }
+    Ok(())
+}
+
 fn say(warnings: &[(&'static str, String)]) {
     for (caller, text) in warnings {
         crate::warn!(caller, text);
@@ -115,7 +132,7 @@ fn say(warnings: &[(&'static str, String)]) {
 }
 
 fn print_version() {
-    println!("etcd Version: {VERSION}");
+    println!("etcd Version: {}", etcd_line::version());
     println!("Git SHA: kubedrill-{}", env!("CARGO_PKG_VERSION"));
     println!("Go Version: none (Rust)");
     let arch = match std::env::consts::ARCH {
@@ -221,6 +238,12 @@ fn start(options: &Options) -> ExitCode {
     let code = runtime.block_on(serving::serve(options, initialized));
     // A blocking read of a client's snapshot must not delay shutdown.
     runtime.shutdown_timeout(std::time::Duration::from_secs(1));
+    for signal in [SIGINT, SIGTERM] {
+        if code == ExitCode::from(128 + signal as u8) {
+            // Shells and systemd tell death by a signal from an exit status.
+            let _ = emulate_default_handler(signal);
+        }
+    }
     code
 }
 
@@ -260,9 +283,19 @@ fn inspect_data_dir(options: &Options) -> Result<bool, ExitCode> {
         );
         return Err(ExitCode::FAILURE);
     }
+    if proxy {
+        let message =
+            "the data directory belongs to a v2 proxy, which is not supported by this server";
+        fatal(
+            "etcdmain/etcd.go:125",
+            message,
+            &[("data-dir", log::field(&dir))],
+        );
+        return Err(ExitCode::FAILURE);
+    }
     if member {
         crate::info!(
-            "etcdmain/etcd.go:120", "server has been already initialized",
+            "etcdmain/etcd.go:116", "server has been already initialized",
             "data-dir" => dir, "dir-type" => "member",
         );
     }

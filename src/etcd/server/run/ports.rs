@@ -8,6 +8,7 @@ use crate::{
         url::{Url, strings},
     },
     http::serve::{Listener, SocketOptions, TlsEndpoint, bind},
+    http::{descriptors, pprof},
     log,
 };
 
@@ -132,6 +133,18 @@ async fn open_clients(
     options: &Options,
     sockets: SocketOptions,
 ) -> Result<Vec<ClientPort>, Failure> {
+    if options.enable_pprof {
+        crate::info!("embed/etcd.go:621", "pprof is enabled", "path" => pprof::PATH);
+    }
+    if descriptors::limit() <= descriptors::RESERVED {
+        let error = format!(
+            "the limit is {}, and {} are reserved",
+            descriptors::limit(),
+            descriptors::RESERVED
+        );
+        let message = "file descriptor limit of etcd process is too low; please set higher";
+        return Err(Failure::fatal("embed/etcd.go:685", message, &error));
+    }
     let info = &options.client_tls;
     let urls = options.listen_client.iter().map(|url| (url, false));
     let urls: Vec<(&Url, bool)> = urls
@@ -153,33 +166,45 @@ async fn open_clients(
             )));
         }
     }
+    bind_clients(options, &urls, sockets).await
+}
+
+/// Opens one listener per address. With URLs of both schemes, it serves TLS and plain text.
+async fn bind_clients(
+    options: &Options,
+    urls: &[(&Url, bool)],
+    sockets: SocketOptions,
+) -> Result<Vec<ClientPort>, Failure> {
     let mut ports = Vec::new();
-    let mut bound: Vec<(String, bool)> = Vec::new();
-    for (url, http_only) in urls {
-        let place = format!("{}{}", url.host, url.path);
-        if let Some((_, other)) = bound.iter().find(|(known, _)| *known == place) {
-            return Err(Failure::start(if *other == http_only {
-                format!(
-                    "{url}: serving TLS and plain text on the same port is not supported by this server; use two ports"
-                )
-            } else {
-                format!(
+    for (at, &(url, http_only)) in urls.iter().enumerate() {
+        let same_address =
+            |(other, _): &&(&Url, bool)| (&other.host, &other.path) == (&url.host, &url.path);
+        match urls[..at].iter().find(same_address) {
+            Some((_, other)) if *other == http_only => continue,
+            Some(_) => {
+                return Err(Failure::start(format!(
                     "cannot bind both --client-listen-urls and --client-listen-http-urls on the same url {url}"
-                )
-            }));
+                )));
+            }
+            None => {}
         }
+        let has = |secure| {
+            urls.iter()
+                .filter(same_address)
+                .any(|(url, _)| url.is_secure() == secure)
+        };
         let listener = bind(url, sockets).await.map_err(Failure::start)?;
-        let tls = url
-            .is_secure()
-            .then(|| TlsEndpoint::new(info, "client", false))
-            .transpose();
+        let tls = has(true).then(|| TlsEndpoint::new(&options.client_tls, "client", false));
         // The reference finds out about its certificates only when it serves.
+        let mut tls = tls.transpose().map_err(Failure::listener)?;
+        if let Some(tls) = &mut tls {
+            tls.optional = has(false);
+        }
         ports.push(ClientPort {
             listener,
-            tls: tls.map_err(Failure::listener)?,
+            tls,
             http_only,
         });
-        bound.push((place, http_only));
     }
     Ok(ports)
 }

@@ -3,9 +3,8 @@
 use std::time::Duration;
 
 use crate::{
-    flags::{Options, url::strings},
+    flags::{Discovery, Options, url::strings},
     server::{AutoCompaction, ClusterState, Server},
-    version::VERSION,
 };
 
 /// Logs the start or end of shutdown.
@@ -61,6 +60,10 @@ pub(super) fn log_start(options: &Options, initialized: bool) {
     } else {
         server.quota_backend_bytes
     };
+    let (discovery_url, discovery_proxy) = match &options.discovery {
+        Some(Discovery::Service { url, proxy, .. }) => (url.as_str(), proxy.as_str()),
+        _ => ("", ""),
+    };
     let millis = |ms| go::duration(Duration::from_millis(ms));
     let sorted = |words: &[String]| {
         let mut words = words.to_vec();
@@ -69,7 +72,7 @@ pub(super) fn log_start(options: &Options, initialized: bool) {
     };
     crate::info!(
         "embed/etcd.go:311", "starting an etcd server",
-        "etcd-version" => VERSION,
+        "etcd-version" => etcd_line::version(),
         "git-sha" => concat!("kubedrill-", env!("CARGO_PKG_VERSION")),
         "go-version" => "none (Rust)",
         "go-os" => std::env::consts::OS,
@@ -106,13 +109,13 @@ pub(super) fn log_start(options: &Options, initialized: bool) {
         "pre-vote" => server.pre_vote,
         "initial-corrupt-check" => server.initial_corrupt_check,
         "corrupt-check-time-interval" => go::duration(server.corrupt_check_time),
-        "compact-check-time-enabled" => false,
-        "compact-check-time-interval" => "1m0s",
+        "compact-check-time-enabled" => server.compact_hash_check,
+        "compact-check-time-interval" => go::duration(server.compact_hash_check_time),
         "auto-compaction-mode" => options.auto_compaction_mode,
         "auto-compaction-retention" => retention,
         "auto-compaction-interval" => retention,
-        "discovery-url" => "",
-        "discovery-proxy" => "",
-        "downgrade-check-interval" => "5s",
+        "discovery-url" => discovery_url,
+        "discovery-proxy" => discovery_proxy,
+        "downgrade-check-interval" => go::duration(server.downgrade_check_time),
     );
 }

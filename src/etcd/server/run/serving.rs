@@ -10,24 +10,24 @@ use tokio::{
 
 use super::{
     auto_tls::with_certificates,
-    daemon, fatal,
+    daemon, discovery, fatal,
     ports::{ClientPort, Ports, open},
     say::{log_close, log_start, log_urls},
 };
 use crate::{
     flags::{Options, url::Url},
     http::{
-        client::{ClientHandler, call, is_grpc, monitoring},
+        client::{ClientHandler, monitoring},
         gateway::Gateway,
         gauges,
         peer::PeerHandler,
-        serve::{Http2, Listener, Stop, TlsEndpoint, UnexpectedTls, serve as serve_connections},
-        time_calls,
+        serve::{
+            Http2, Listener, Routes, Stop, TlsEndpoint, UnexpectedTls, serve as serve_connections,
+        },
         v2::V2Handler,
     },
     log, rpc,
     server::{EtcdError, Server, SystemClock},
-    tls::TlsError,
     transport::{PeerNetwork, Settings},
 };
 
@@ -53,7 +53,11 @@ impl Failure {
         }
     }
 
-    pub(super) fn fatal(caller: &'static str, message: &'static str, error: &TlsError) -> Self {
+    pub(super) fn fatal(
+        caller: &'static str,
+        message: &'static str,
+        error: &dyn std::fmt::Display,
+    ) -> Self {
         Self {
             caller,
             message,
@@ -99,13 +103,14 @@ pub(super) async fn serve(options: &Options, initialized: bool) -> ExitCode {
         Ok(options) => options,
         Err(failure) => return fail(options, initialized, &failure),
     };
-    let ports = match open(options).await {
-        Ok(ports) => ports,
-        Err(failure) => return fail(options, initialized, &failure),
+    let starting = async {
+        let ports = open(options).await?;
+        let discovered = Box::pin(discovery::resolve(options)).await?;
+        log_start(&discovered, initialized);
+        start(&discovered, ports).await
     };
-    log_start(options, initialized);
     let running = tokio::select! {
-        running = start(options, ports) => running,
+        running = starting => running,
         (name, code) = told(&mut terminate, &mut interrupt) => {
             crate::info!("osutil/interrupt_unix.go:64", "received signal; shutting down", "signal" => name);
             return ExitCode::from(code);
@@ -185,6 +190,11 @@ struct Running {
 }
 
 async fn start(options: &Options, ports: Ports) -> Result<Running, Failure> {
+    if let (true, Some(stage)) = (options.enable_v2, &options.server.v2_deprecation) {
+        return Err(Failure::start(format!(
+            "--enable-v2 and --v2-deprecation={stage} are mutually exclusive"
+        )));
+    }
     // Plain HTTP between peers needs neither certificate nor CA.
     let secure_peers = options
         .server
@@ -214,10 +224,9 @@ async fn start(options: &Options, ports: Ports) -> Result<Running, Failure> {
     .map_err(Failure::member)?;
     tokio::spawn(gauges::follow_leader(server.clone()));
     if options.extensive_metrics {
-        time_calls();
+        rpc::time_calls();
     }
-    let context = rpc::Context::new(server.clone(), options.watch_progress_interval);
-    let grpc = context.routes().into_axum_router();
+    let grpc = rpc::Context::new(server.clone(), options.watch_progress_interval);
     let peers = serve_peers(options, &server, &network, &grpc, ports.peers)?;
     let mut clients = (Stop::default(), JoinSet::new());
     serve_metrics(options, &server, ports.metrics, &mut clients);
@@ -253,7 +262,7 @@ fn serve_peers(
     options: &Options,
     server: &Server,
     network: &PeerNetwork,
-    grpc: &Router,
+    grpc: &rpc::Context,
     ports: Vec<(Listener, Option<TlsEndpoint>)>,
 ) -> Result<(Stop, JoinSet<()>, Vec<String>), Failure> {
     let transport = network
@@ -263,16 +272,9 @@ fn serve_peers(
         server: server.clone(),
         transport,
     };
-    let grpc = grpc.clone();
     let router = Router::new().fallback(move |request: Request| {
-        let (handler, grpc) = (handler.clone(), grpc.clone());
-        async move {
-            if is_grpc(&request) {
-                call(&grpc, request).await
-            } else {
-                handler.handle(request).await
-            }
-        }
+        let handler = handler.clone();
+        async move { handler.handle(request).await }
     });
     let (stop, mut tasks, mut addresses) = (Stop::default(), JoinSet::new(), Vec::new());
     for (listener, tls) in ports {
@@ -285,7 +287,10 @@ fn serve_peers(
             tls,
             UnexpectedTls::BadRequest,
             http2(options),
-            router.clone(),
+            Routes {
+                grpc: Some(grpc.clone()),
+                router: router.clone(),
+            },
             stop.clone(),
         ));
     }
@@ -295,7 +300,7 @@ fn serve_peers(
 fn serve_clients(
     options: &Options,
     server: &Server,
-    grpc: &Router,
+    grpc: &rpc::Context,
     ports: Vec<ClientPort>,
     clients: &mut (Stop, JoinSet<()>),
 ) {
@@ -316,10 +321,12 @@ fn serve_clients(
         crate::info!("embed/serve.go:104", "ready to serve client requests");
         let handler = Arc::new(ClientHandler {
             server: server.clone(),
-            grpc: (!port.http_only).then(|| grpc.clone()),
             http: port.http_only || !split,
-            gateway: options.grpc_gateway.then(|| Gateway { grpc: grpc.clone() }),
+            gateway: options
+                .grpc_gateway
+                .then(|| Gateway::new(grpc.clone(), options.max_concurrent_streams)),
             v2: options.enable_v2.then(|| V2Handler::new(server.clone())),
+            pprof: options.enable_pprof,
             cors: options.cors.clone(),
             host_whitelist: options.host_whitelist.clone(),
         });
@@ -331,7 +338,8 @@ fn serve_clients(
         let address = port.listener.address();
         if port.tls.is_some() {
             crate::info!("embed/serve.go:250", "serving client traffic securely", "traffic" => traffic, "address" => address);
-        } else {
+        }
+        if port.tls.as_ref().is_none_or(|tls| tls.optional) {
             crate::info!(
                 "embed/serve.go:188", "serving client traffic insecurely; this is strongly discouraged!",
                 "traffic" => traffic, "address" => address,
@@ -344,7 +352,10 @@ fn serve_clients(
             port.tls,
             UnexpectedTls::Close,
             http2(options),
-            router,
+            Routes {
+                grpc: (!port.http_only).then(|| grpc.clone()),
+                router,
+            },
             clients.0.clone(),
         ));
     }

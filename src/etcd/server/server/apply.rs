@@ -1,19 +1,20 @@
-//! The apply thread: applies committed entries in order and notifies their waiters.
+//! The apply task: applies committed entries in order and notifies their waiters.
+//!
+//! Most entries take less time than waking a thread would, so only slow work leaves the runtime.
 
 use std::{
     path::PathBuf,
-    sync::{
-        Arc,
-        atomic::Ordering,
-        mpsc::{Receiver, Sender, sync_channel},
-    },
+    sync::{Arc, atomic::Ordering},
     time::{Duration, Instant},
 };
 
 use mvcc::{ConfChanged, Store};
 use prost::Message as _;
 use raft::eraftpb as lib;
-use tokio::{runtime::Handle, sync::mpsc::UnboundedSender};
+use tokio::sync::{
+    mpsc::{UnboundedReceiver, UnboundedSender},
+    oneshot,
+};
 use wire::{
     etcdserverpb::{InternalRaftRequest, Request},
     raftpb as pb,
@@ -28,6 +29,7 @@ use super::{
     snapshots::{self, DbSource},
 };
 use crate::progress::Outcome;
+use crate::rt;
 use crate::{
     measures::{Took, While, measures},
     raft::{
@@ -36,6 +38,9 @@ use crate::{
         events::{ApplyJob, Done},
     },
 };
+
+/// Other tasks get their turn after this many entries.
+const YIELD_ENTRIES: u64 = 128;
 
 /// How far the log is applied.
 pub(crate) struct Applied {
@@ -51,19 +56,20 @@ pub(crate) struct Applier {
     pub(crate) server: Server,
     pub(crate) applied: Applied,
     pub(crate) done: UnboundedSender<Done>,
-    pub(crate) disk: Sender<Job>,
-    pub(crate) runtime: Handle,
+    pub(crate) disk: UnboundedSender<Job>,
     pub(crate) db_path: PathBuf,
 }
 
 impl Applier {
     /// Runs until the raft loop drops the sender. A fatal error stops the member.
-    pub(crate) fn run(mut self, jobs: &Receiver<ApplyJob>) {
-        while let Ok(job) = jobs.recv() {
+    pub(crate) async fn run(mut self, mut jobs: UnboundedReceiver<ApplyJob>) {
+        while let Some(job) = jobs.recv().await {
             let outcome = match job {
-                ApplyJob::Entries(entries) => self.entries(entries),
-                ApplyJob::Install(snapshot) => self.install(snapshot),
-                ApplyJob::SendSnapshot(message) => self.send_snapshot(message),
+                ApplyJob::Entries(entries) => self.entries(entries).await,
+                ApplyJob::Install(snapshot) => rt::block_in_place(|| self.install(snapshot)),
+                ApplyJob::SendSnapshot(message) => {
+                    rt::block_in_place(|| self.send_snapshot(message))
+                }
             };
             if let Err(error) = outcome {
                 // The raft loop may have ended already.
@@ -77,7 +83,8 @@ impl Applier {
         self.server.store()
     }
 
-    fn entries(&mut self, entries: Vec<lib::Entry>) -> Result<(), EtcdError> {
+    async fn entries(&mut self, entries: Vec<lib::Entry>) -> Result<(), EtcdError> {
+        let before = self.store().membership();
         for entry in entries {
             // After a snapshot was installed, raft may name entries that it covers.
             if entry.index <= self.applied.index {
@@ -85,7 +92,7 @@ impl Applier {
             }
             match entry.get_entry_type() {
                 lib::EntryType::EntryNormal => self.normal(&entry)?,
-                lib::EntryType::EntryConfChange => self.change(&entry)?,
+                lib::EntryType::EntryConfChange => self.change(&entry).await?,
                 lib::EntryType::EntryConfChangeV2 => {
                     return Err(EtcdError::Storage(format!(
                         "log entry {} is of a type that etcd 3.5 never writes: EntryConfChangeV2",
@@ -96,9 +103,13 @@ impl Applier {
             self.applied.index = entry.index;
             self.applied.term = entry.term;
             self.publish();
+            if entry.index.is_multiple_of(YIELD_ENTRIES) {
+                rt::yield_now().await;
+            }
         }
         let _ = self.done.send(Done::Applied(self.applied.index));
-        self.maybe_snapshot()
+        let downgraded = self.server.follow_version(&before)?;
+        self.maybe_snapshot(downgraded)
     }
 
     fn publish(&self) {
@@ -117,10 +128,14 @@ impl Applier {
                 .first_commits
                 .send_modify(|count| *count += 1);
             // The previous term is fully applied, so this leader can take over lease expiry.
-            if self.server.is_leader() {
+            if self.server.0.progress.leader_term() == term {
                 let now = self.server.0.clock.monotonic();
                 self.store()
                     .lease_promote(now, self.server.0.config.election_ms);
+                #[cfg(test)]
+                if crate::testing::Bug::DropLeases.is_planted() {
+                    self.store().lease_promote(0, 0);
+                }
             }
             return Ok(());
         }
@@ -153,6 +168,8 @@ impl Applier {
         let apply = || self.store().apply(index, term, &request, now);
         let applied = if request.v2.is_some() || request.cluster_version_set.is_some() {
             self.noting_version(apply)
+        } else if may_be_slow(&request) {
+            rt::block_in_place(apply)
         } else {
             apply()
         };
@@ -167,7 +184,7 @@ impl Applier {
             self.server.change_tokens(change);
         }
         if applied.batch_full {
-            commit(self.store())?;
+            rt::block_in_place(|| commit(self.store()))?;
         }
         measures().applied(&request, &applied.response, took);
         if !known {
@@ -214,14 +231,14 @@ impl Applier {
         crate::warn!("etcdserver/server.go:2345", "message exceeded backend quota; raising alarm",
             "quota-size-bytes" => self.server.0.config.quota_backend_bytes);
         let server = self.server.clone();
-        self.runtime.spawn(async move {
-            server.raise_nospace().await;
+        rt::spawn(async move {
+            server.clone().raise_nospace().await;
             server.0.waiters.tell(id, Outcome::Applied(result));
         });
         Ok(())
     }
 
-    fn change(&mut self, entry: &lib::Entry) -> Result<(), EtcdError> {
+    async fn change(&mut self, entry: &lib::Entry) -> Result<(), EtcdError> {
         let (index, term) = (entry.index, entry.term);
         let change = pb::ConfChange::decode(convert::data_of(entry).clone()).map_err(|error| {
             EtcdError::Storage(format!("log entry {index} can't be read: {error}"))
@@ -234,14 +251,15 @@ impl Applier {
                 .tell(change.id, Outcome::Changed(Err(error)));
             return Ok(());
         }
-        let (reply, answer) = sync_channel(1);
+        let (reply, answer) = oneshot::channel();
         let asked = Done::Change {
+            index,
             change: change.clone(),
             reply,
         };
         let gone = || EtcdError::Stopped;
         self.done.send(asked).map_err(|_| gone())?;
-        self.applied.conf_state = answer.recv().map_err(|_| gone())?.map_err(|error| {
+        self.applied.conf_state = answer.await.map_err(|_| gone())?.map_err(|error| {
             EtcdError::Storage(format!("log entry {index} can't be applied: {error}"))
         })?;
         let before = self.store().membership();
@@ -272,8 +290,8 @@ impl Applier {
             ConfChanged::Removed(id) if id == own => {
                 // Others must still hear that the removal is committed.
                 let server = self.server.clone();
-                self.runtime.spawn(async move {
-                    tokio::time::sleep(Duration::from_secs(1)).await;
+                rt::spawn(async move {
+                    rt::sleep(Duration::from_secs(1)).await;
                     server.fail(EtcdError::Removed);
                 });
             }
@@ -289,11 +307,8 @@ impl Applier {
             return Ok(());
         }
         let _in_progress = While::new(&measures().snapshot_in_progress);
-        crate::info!("etcdserver/server.go:1305", "applying snapshot",
-            "current-snapshot-index" => self.applied.snapshot,
-            "current-applied-index" => self.applied.index,
-            "incoming-leader-snapshot-index" => metadata.index,
-            "incoming-leader-snapshot-term" => metadata.term);
+        crate::info!("etcdserver/raft.go:287", "applied incoming Raft snapshot", "snapshot-index" => metadata.index);
+        self.log_install("etcdserver/server.go:1304", "applying snapshot", &metadata);
         let trouble = |what: &str, error: &dyn std::fmt::Display| {
             EtcdError::Storage(format!(
                 "cannot apply the leader's snapshot: {what}: {error}"
@@ -305,11 +320,16 @@ impl Applier {
             .snapshotter
             .db_path(metadata.index)
             .map_err(|error| trouble("failed to find database snapshot file", &error))?;
-        std::fs::rename(&path, &self.db_path)
+        vfs::fs()
+            .rename(&path, &self.db_path)
             .map_err(|error| trouble("failed to rename database snapshot file", &error))?;
         let db = bolt::Db::open(&self.db_path, self.server.0.bolt_options.clone())
             .map_err(|error| trouble("database file", &error))?;
+        crate::info!("etcdserver/server.go:1357", "restoring mvcc store");
         self.store().restore_from(db.clone())?;
+        super::bootstrap::log_restored(self.store());
+        crate::info!("etcdserver/server.go:1364", "restored mvcc store",
+            "consistent-index" => self.store().consistent_index());
         // The leader may have been in the middle of a compaction.
         if self.store().compaction_pending().is_some() {
             self.server.0.compaction.notify_one();
@@ -319,18 +339,13 @@ impl Applier {
             snapshots::membership(&snapshot).map_err(|error| trouble("its members", &error))?;
         membership.downgrade = self.store().membership().downgrade.clone();
         self.store().set_membership(membership);
-        crate::info!("etcdserver/server.go:1399", "restoring v2 store");
-        snapshots::recover_v2(self.store(), &snapshot)
+        crate::info!("etcdserver/server.go:1400", "restoring v2 store");
+        snapshots::recover_v2(self.server.config(), self.store(), &snapshot)
             .map_err(|error| trouble("v2 store", &error))?;
         crate::info!("etcdserver/server.go:1409", "restored v2 store");
+        super::versions::adopt(self.store())?;
 
-        let transport = self.server.transport();
-        transport.remove_all_peers();
-        for member in self.store().membership().members.values() {
-            if member.id != self.server.id() {
-                transport.add_peer(member.id, member.peer_urls.clone());
-            }
-        }
+        self.reconnect();
         self.applied = Applied {
             index: metadata.index,
             term: metadata.term,
@@ -339,13 +354,62 @@ impl Applier {
         };
         self.publish();
         let _ = self.done.send(Done::Applied(metadata.index));
+        self.log_install(
+            "etcdserver/server.go:1312",
+            "applied snapshot",
+            &snapshot.metadata,
+        );
         Ok(())
     }
 
-    fn maybe_snapshot(&mut self) -> Result<(), EtcdError> {
+    fn log_install(&self, caller: &str, message: &str, incoming: &pb::SnapshotMetadata) {
+        crate::info!(caller, message,
+            "current-snapshot-index" => self.applied.snapshot,
+            "current-applied-index" => self.applied.index,
+            "incoming-leader-snapshot-index" => incoming.index,
+            "incoming-leader-snapshot-term" => incoming.term);
+    }
+
+    /// Replaces the peers by the members of a snapshot that was just installed.
+    fn reconnect(&self) {
+        crate::info!(
+            "etcdserver/server.go:1413",
+            "restoring cluster configuration"
+        );
+        cluster_log::recovered(self.server.0.identity, &self.store().membership());
+        crate::info!(
+            "etcdserver/server.go:1417",
+            "restored cluster configuration"
+        );
+        crate::info!(
+            "etcdserver/server.go:1418",
+            "removing old peers from network"
+        );
+        let transport = self.server.transport();
+        transport.remove_all_peers();
+        crate::info!(
+            "etcdserver/server.go:1423",
+            "removed old peers from network"
+        );
+        crate::info!(
+            "etcdserver/server.go:1424",
+            "adding peers from new cluster configuration"
+        );
+        for member in self.store().membership().members.values() {
+            if member.id != self.server.id() {
+                transport.add_peer(member.id, member.peer_urls.clone());
+            }
+        }
+        crate::info!(
+            "etcdserver/server.go:1433",
+            "added peers from new cluster configuration"
+        );
+    }
+
+    fn maybe_snapshot(&mut self, forced: bool) -> Result<(), EtcdError> {
         let applied = &self.applied;
         let count = self.server.0.config.snapshot_count;
-        if applied.index - applied.snapshot <= count {
+        if applied.index - applied.snapshot <= count && !forced {
             return Ok(());
         }
         crate::info!("etcdserver/server.go:1473", "triggering snapshot",
@@ -354,7 +418,7 @@ impl Applier {
             "local-member-snapshot-index" => applied.snapshot,
             "local-member-snapshot-count" => count);
         // The db must never be older than the newest snapshot.
-        commit(self.store())?;
+        rt::block_in_place(|| commit(self.store()))?;
         let snapshot = snapshots::snapshot(
             self.store(),
             applied.index,
@@ -378,13 +442,22 @@ impl Applier {
         let db = self.store().snapshot()?;
         let in_flight = &self.server.0.progress.snapshots_in_flight;
         in_flight.fetch_add(1, Ordering::Relaxed);
-        crate::info!("etcdserver/server.go:2187", "sending merged snapshot",
+        crate::info!("etcdserver/server.go:2186", "sending merged snapshot",
             "from" => format!("{:x}", self.server.id()),
             "to" => format!("{:x}", message.to),
-            "bytes" => db.size_bytes());
+            "bytes" => db.size_bytes(), "size" => go::humanize::bytes(db.size_bytes()));
         self.server
             .transport()
             .send_snapshot(message, Box::new(DbSource(db)));
         Ok(())
     }
+}
+
+/// Whether applying a request may touch any number of keys, or wait for a sync.
+fn may_be_slow(request: &InternalRaftRequest) -> bool {
+    request.compaction.is_some()
+        || request.lease_revoke.is_some()
+        || request.range.is_some()
+        || matches!(&request.delete_range, Some(delete) if !delete.range_end.is_empty())
+        || matches!(&request.txn, Some(txn) if !mvcc::is_point_txn(txn))
 }

@@ -5,6 +5,7 @@ use mvcc::{AuthInfo, Response, TokenChange};
 use wire::etcdserverpb::{self as pb, InternalRaftRequest};
 
 use super::{EtcdError, Server};
+use crate::rt;
 use crate::token::{Simple, Tokens};
 
 /// The user for the member's own privileged requests.
@@ -93,6 +94,7 @@ impl Server {
                 let mut applied = self.0.progress.applied.subscribe();
                 // A token with a bogus index blocks until the client gives up, as in etcd.
                 tokio::select! {
+                    biased;
                     reached = applied.wait_for(|applied| *applied >= index) => drop(reached.ok()?),
                     () = self.0.stopping.cancelled() => return None,
                 }
@@ -188,7 +190,7 @@ impl Server {
     async fn check_password(&self, user: &str, password: &str) -> Result<u64, EtcdError> {
         let (hash, revision) = self.0.store.auth_password(user)?;
         let password = password.to_owned();
-        let matches = tokio::task::spawn_blocking(move || {
+        let matches = rt::blocking(move || {
             let hash = String::from_utf8_lossy(&hash);
             // An invalid hash matches no password.
             bcrypt::verify(password, &hash).unwrap_or(false)
@@ -206,7 +208,7 @@ impl Server {
     /// A password as it goes into the log: its bcrypt hash in base64.
     pub async fn hash_password(&self, password: String) -> Result<String, EtcdError> {
         let cost = self.0.config.bcrypt_cost;
-        tokio::task::spawn_blocking(move || hash_password(&password, cost))
+        rt::blocking(move || hash_password(&password, cost))
             .await
             .map_err(EtcdError::of_task)?
     }

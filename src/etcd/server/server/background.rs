@@ -1,15 +1,14 @@
-//! Background tasks: commits, compaction, lease expiry, publishing the member's attributes and
-//! deciding the cluster version.
+//! Background tasks: commits, compaction, lease expiry and publishing the member's attributes.
 
-use std::{
-    sync::mpsc::{Receiver, RecvTimeoutError},
-    time::Duration,
-};
+use std::time::Duration;
 
-use wire::etcdserverpb::{self as pb, Request};
+use wire::etcdserverpb::{self as pb, InternalRaftRequest};
+use wire::membershippb::{Attributes, ClusterMemberAttrSetRequest};
 
-use super::{AutoCompaction, Caller, EtcdError, Server, VERSION};
+use super::{AutoCompaction, Caller, EtcdError, Server};
+use crate::log::{self, Level};
 use crate::measures::measures;
+use crate::rt;
 
 /// How often expired leases are looked for, and how many are revoked at once
 /// (`lease/lessor.go`).
@@ -18,29 +17,22 @@ const LEASES_AT_ONCE: usize = 16;
 const LEASES_PER_ROUND: usize = 500;
 /// Maximum number of checkpoints per log entry (`maxLeaseCheckpointBatchSize`).
 const CHECKPOINTS_AT_ONCE: usize = 1000;
-/// How often the members' versions are looked at (`monitorVersionInterval`).
-const VERSION_INTERVAL: Duration = Duration::from_secs(5);
-/// The cluster version while some member's version is unknown (`version.MinClusterVersion`).
-const MIN_CLUSTER_VERSION: &str = "3.0.0";
 /// Pause between two steps of a compaction.
 const COMPACTION_PAUSE: Duration = Duration::from_millis(10);
 /// How often unsynced watches catch up.
 const WATCH_INTERVAL: Duration = Duration::from_millis(100);
 
 impl Server {
-    /// The commit thread: commits the batch every `interval`, and once more when the sender is
-    /// dropped.
-    pub(crate) fn commit_regularly(&self, interval: Duration, stop: &Receiver<()>) {
+    /// Commits the pending batch every `--backend-batch-interval`.
+    pub(crate) async fn commit_regularly(self) {
+        let interval = match self.0.config.backend_batch_interval {
+            Duration::ZERO => Duration::from_millis(100),
+            interval => interval,
+        };
         loop {
-            let last = match stop.recv_timeout(interval) {
-                Err(RecvTimeoutError::Timeout) => false,
-                Ok(()) | Err(RecvTimeoutError::Disconnected) => true,
-            };
-            if let Err(error) = commit(&self.0.store) {
-                return self.fail(error.into());
-            }
-            if last {
-                return;
+            rt::sleep(interval).await;
+            if let Err(error) = self.blocking(|store| commit(store)).await {
+                return self.fail(error);
             }
         }
     }
@@ -52,25 +44,46 @@ impl Server {
             given => given,
         };
         loop {
+            let Some(revision) = self.0.store.compaction_pending() else {
+                self.0.compaction.notified().await;
+                continue;
+            };
+            crate::info!("mvcc/index.go:214", "compact tree index", "revision" => revision);
             let begun = std::time::Instant::now();
-            let mut steps = 0;
-            while self.0.store.compaction_pending().is_some() {
+            while self.0.store.compaction_pending() == Some(revision) {
                 let step = std::time::Instant::now();
                 match self.blocking(|store| store.compact_step()).await {
                     Ok(_) => {
                         // This series counts milliseconds where others count seconds.
                         measures().compaction_pause.observe(step.elapsed() * 1000);
-                        tokio::time::sleep(pause).await;
+                        rt::sleep(pause).await;
                     }
                     Err(error) => return self.fail(error),
                 }
-                steps += 1;
             }
-            if steps > 0 {
-                measures().compaction_total.observe(begun.elapsed() * 1000);
-                measures().compaction_last.set(self.0.clock.wall() / 1000);
-            }
-            self.0.compaction.notified().await;
+            measures().compaction_total.observe(begun.elapsed() * 1000);
+            measures().compaction_last.set(self.0.clock.wall() / 1000);
+            self.log_compaction(revision, begun.elapsed());
+        }
+    }
+
+    fn log_compaction(&self, revision: i64, took: Duration) {
+        let store = &self.0.store;
+        let (size, in_use) = (store.size_bytes(), store.in_use_bytes());
+        crate::info!("mvcc/kvstore_compaction.go:72", "finished scheduled compaction",
+            "compact-revision" => revision,
+            "took" => go::duration(took),
+            "hash" => store.last_compaction_hash(),
+            "current-db-size-bytes" => size,
+            "current-db-size" => go::humanize::bytes(size),
+            "current-db-size-in-use-bytes" => in_use,
+            "current-db-size-in-use" => go::humanize::bytes(in_use));
+        if let Some(stored) = store.compaction_hashes().pop()
+            && stored.revision == revision
+        {
+            crate::info!("mvcc/hash.go:151", "storing new hash",
+                "hash" => stored.hash, "revision" => revision,
+                "compact-revision" => stored.compact_revision);
         }
     }
 
@@ -78,8 +91,8 @@ impl Server {
     pub(crate) async fn feed_watches(self) {
         loop {
             match self.blocking(|store| store.watch_sync_step()).await {
-                Ok(true) => tokio::task::yield_now().await,
-                Ok(false) => tokio::time::sleep(WATCH_INTERVAL).await,
+                Ok(true) => rt::yield_now().await,
+                Ok(false) => rt::sleep(WATCH_INTERVAL).await,
                 Err(error) => return self.fail(error),
             }
         }
@@ -88,15 +101,16 @@ impl Server {
     /// On the leader, proposes the revocation of expired leases.
     pub(crate) async fn expire_leases(self) {
         loop {
-            tokio::time::sleep(LEASE_INTERVAL).await;
-            if !self.0.store.lease_is_primary() || !self.is_leader() {
+            rt::sleep(LEASE_INTERVAL).await;
+            let term = self.0.progress.leader_term();
+            if term == 0 || !self.0.store.lease_is_primary() {
                 continue;
             }
             let now = self.0.clock.monotonic();
             let expired = self.0.store.lease_expired(now, LEASES_PER_ROUND);
             if !expired.is_empty() && self.ensure_leadership().await {
                 measures().leases_expired.add(expired.len() as u64);
-                self.revoke(expired).await;
+                self.revoke(expired, term).await;
             }
             if self.0.config.lease_checkpoint {
                 let due = self.0.store.lease_checkpoints(now, CHECKPOINTS_AT_ONCE);
@@ -107,14 +121,19 @@ impl Server {
         }
     }
 
-    async fn revoke(&self, expired: Vec<i64>) {
+    /// Revokes leases that expired in `term`. A later leader may already have renewed them.
+    async fn revoke(&self, expired: Vec<i64>, term: u64) {
         for some in expired.chunks(LEASES_AT_ONCE) {
-            let mut revoking = tokio::task::JoinSet::new();
+            let mut revoking = Vec::new();
             for &id in some {
                 let server = self.clone();
-                revoking.spawn(async move {
+                revoking.push(async move {
+                    let request = pb::InternalRaftRequest {
+                        lease_revoke: Some(pb::LeaseRevokeRequest { id }),
+                        ..Default::default()
+                    };
                     let revoked = server
-                        .lease_revoke(&Caller::member(), pb::LeaseRevokeRequest { id })
+                        .submit(&Caller::member(), 0, Box::new(request), Some(term))
                         .await;
                     if let Err(error) = revoked {
                         crate::warn!("etcdserver/server.go:1201", "failed to revoke lease",
@@ -122,7 +141,7 @@ impl Server {
                     }
                 });
             }
-            revoking.join_all().await;
+            futures_util::future::join_all(revoking).await;
         }
     }
 
@@ -137,15 +156,22 @@ impl Server {
             self.0.config.client_urls.join(" ")
         );
         loop {
-            let request = Request {
-                method: "PUT".into(),
-                path: path.clone().into(),
-                val: attributes.clone().into(),
-                ..Request::default()
+            let request = InternalRaftRequest {
+                cluster_member_attr_set: Some(ClusterMemberAttrSetRequest {
+                    member_id: self.id(),
+                    member_attributes: Some(Attributes {
+                        name: config.name.clone(),
+                        client_urls: config.client_urls.clone(),
+                    }),
+                }),
+                ..Default::default()
             };
-            match self.propose_v2(request).await {
+            match self
+                .propose_metadata(request, path.clone(), attributes.clone())
+                .await
+            {
                 Ok(()) => {
-                    crate::info!("etcdserver/server.go:2144",
+                    crate::info!("etcdserver/server.go:2140",
                         "published local member to cluster through raft",
                         "local-member-id" => format!("{:x}", self.id()),
                         "local-member-attributes" => shown,
@@ -164,77 +190,6 @@ impl Server {
         }
     }
 
-    /// As the leader, keeps the cluster version at the lowest of its members.
-    pub(crate) async fn monitor_versions(self) {
-        let mut first_commits = self.0.progress.first_commits.subscribe();
-        // A sole member may lead before this task runs.
-        first_commits.mark_changed();
-        loop {
-            tokio::select! {
-                _ = first_commits.changed() => {}
-                () = tokio::time::sleep(VERSION_INTERVAL) => {}
-            }
-            if !self.is_leader() {
-                continue;
-            }
-            let decided = self.lowest_version().await;
-            let present = self.cluster_version();
-            let wanted = match (present.as_deref(), decided) {
-                (None, decided) => decided.unwrap_or_else(|| MIN_CLUSTER_VERSION.into()),
-                (Some(present), Some(decided)) if is_raise(present, &decided) => decided,
-                _ => continue,
-            };
-            match present.as_deref().map(short) {
-                None => crate::info!("etcdserver/server.go:2651",
-                    "setting up initial cluster version using v2 API",
-                    "cluster-version" => short(&wanted)),
-                Some(from) => crate::info!("etcdserver/server.go:2656",
-                    "updating cluster version using v2 API",
-                    "from" => from, "to" => short(&wanted)),
-            }
-            let request = Request {
-                method: "PUT".into(),
-                path: "/0/version".into(),
-                val: wanted.clone().into(),
-                ..Request::default()
-            };
-            match self.propose_v2(request).await {
-                Ok(()) => crate::info!("etcdserver/server.go:2675", "cluster version is updated",
-                    "cluster-version" => short(&wanted)),
-                Err(EtcdError::Stopped) => return,
-                Err(error) => crate::warn!("etcdserver/server.go:2682",
-                    "failed to update cluster version", "error" => error.to_string()),
-            }
-        }
-    }
-
-    /// The lowest minor version of all members; `None` if one is unreachable.
-    async fn lowest_version(&self) -> Option<String> {
-        let mut lowest = parse_version(VERSION)?;
-        let members = self.membership();
-        for member in members
-            .members
-            .values()
-            .filter(|member| member.id != self.id())
-        {
-            let mut found = None;
-            for url in &member.peer_urls {
-                let asked = self.0.peers.version(url.clone(), self.request_timeout());
-                if let Ok(versions) = asked.await {
-                    found = Some(versions);
-                    break;
-                }
-            }
-            let Some(versions) = found else {
-                crate::warn!("etcdserver/cluster_util.go:155", "failed to get version",
-                    "remote-member-id" => format!("{:x}", member.id));
-                return None;
-            };
-            lowest = lowest.min(parse_version(&versions.server)?);
-        }
-        Some(format!("{}.{}.0", lowest.0, lowest.1))
-    }
-
     /// Runs auto-compaction on the leader (`--auto-compaction-mode`).
     pub(crate) async fn auto_compact(self) {
         match self.0.config.auto_compaction {
@@ -242,7 +197,7 @@ impl Server {
             AutoCompaction::Revision(keep) => {
                 // v3compactor/revision.go: every five minutes.
                 loop {
-                    tokio::time::sleep(Duration::from_secs(300)).await;
+                    rt::sleep(Duration::from_secs(300)).await;
                     self.auto_compact_to(self.0.store.revision() - keep).await;
                 }
             }
@@ -253,18 +208,18 @@ impl Server {
                 let pause = cycle / 10;
                 let keep = (period.as_secs_f64() / pause.as_secs_f64()).round() as usize + 1;
                 let mut samples = std::collections::VecDeque::new();
-                let mut since = tokio::time::Instant::now();
+                let mut since = rt::now();
                 let mut wait = period;
                 loop {
                     samples.push_back(self.0.store.revision());
                     if samples.len() > keep {
                         samples.pop_front();
                     }
-                    tokio::time::sleep(pause).await;
-                    if since.elapsed() < wait {
+                    rt::sleep(pause).await;
+                    if rt::now() - since < wait {
                         continue;
                     }
-                    since = tokio::time::Instant::now();
+                    since = rt::now();
                     wait = cycle;
                     if let Some(&revision) = samples.front() {
                         self.auto_compact_to(revision).await;
@@ -282,12 +237,33 @@ impl Server {
             revision,
             physical: false,
         };
-        match self.compact(&Caller::nobody(), request).await {
-            Ok(_) => {
-                crate::info!("v3compactor/periodic.go:152", "completed auto compaction", "revision" => revision)
-            }
-            Err(error) => crate::warn!("v3compactor/periodic.go:161", "failed auto compaction",
-                "revision" => revision, "error" => error.to_string()),
+        let (mode, lines, retention) = match self.0.config.auto_compaction {
+            AutoCompaction::Off => return,
+            AutoCompaction::Periodic(period) => (
+                "periodic",
+                [134, 142, 150],
+                ("compact-period", go::duration(period).into()),
+            ),
+            AutoCompaction::Revision(keep) => (
+                "revision",
+                [86, 94, 101],
+                ("revision-compaction-retention", keep.into()),
+            ),
+        };
+        let report = |level, line: u32, step: &str, extra: Option<(&str, String)>| {
+            let mut fields = vec![("revision", log::field(revision)), retention.clone()];
+            fields.extend(extra.map(|(name, value)| (name, value.into())));
+            let caller = format!("v3compactor/{mode}.go:{line}");
+            let message = format!("{step} auto {mode} compaction");
+            log::write(level, None, &caller, &message, &fields);
+        };
+        report(Level::Info, lines[0], "starting", None);
+        let begun = std::time::Instant::now();
+        let outcome = self.compact(&Caller::nobody(), request).await;
+        let took = go::duration(begun.elapsed());
+        match outcome.map_err(|error| error.to_string()) {
+            Ok(_) => report(Level::Info, lines[1], "completed", Some(("took", took))),
+            Err(error) => report(Level::Warn, lines[2], "failed", Some(("error", error))),
         }
     }
 }
@@ -300,25 +276,4 @@ pub(crate) fn commit(store: &mvcc::Store) -> mvcc::Result<bool> {
         measures().backend_commit.observe(begun.elapsed());
     }
     Ok(written)
-}
-
-/// Major and minor version.
-fn parse_version(version: &str) -> Option<(u64, u64)> {
-    let mut parts = version.split('.');
-    Some((parts.next()?.parse().ok()?, parts.next()?.parse().ok()?))
-}
-
-/// Shortens a version to major and minor, e.g. `3.5`.
-pub(super) fn short(version: &str) -> String {
-    parse_version(version).map_or_else(
-        || version.to_owned(),
-        |(major, minor)| format!("{major}.{minor}"),
-    )
-}
-
-fn is_raise(from: &str, to: &str) -> bool {
-    match (parse_version(from), parse_version(to)) {
-        (Some(from), Some(to)) => from.0 == to.0 && from.1 < to.1,
-        _ => false,
-    }
 }

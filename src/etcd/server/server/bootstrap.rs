@@ -5,8 +5,6 @@ mod initial;
 mod restart;
 
 use std::{
-    fs::{self, DirBuilder},
-    os::unix::fs::{DirBuilderExt as _, MetadataExt as _},
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -14,6 +12,7 @@ use std::{
 use mvcc::Member;
 use prost::Message as _;
 use raft::eraftpb::Entry;
+use vfs::{Open, fs};
 use wal::{Snapshotter, Wal};
 use wire::{
     etcdserverpb::Metadata,
@@ -23,8 +22,9 @@ use wire::{
 
 use super::{ClusterState, Config, EtcdError, Identity, PeerClient, apply::Applied};
 use crate::raft::{convert, memory::MemoryLog};
+use crate::rt;
 
-pub(crate) use backend::Backend;
+pub(crate) use backend::{Backend, log_restored};
 use initial::{Initial, cluster_id};
 pub(crate) use initial::{attributes_json, parse_members};
 use restart::restart;
@@ -95,10 +95,11 @@ async fn open(
     work: impl FnOnce() -> Result<Boot, EtcdError> + Send + 'static,
 ) -> Result<Boot, EtcdError> {
     const PATIENCE: Duration = Duration::from_secs(10);
-    let mut opening = tokio::task::spawn_blocking(work);
+    let mut opening = std::pin::pin!(rt::blocking(work));
     let opened = tokio::select! {
+        biased;
         opened = &mut opening => opened,
-        () = tokio::time::sleep(PATIENCE) => {
+        () = rt::sleep(PATIENCE) => {
             crate::info!("etcdserver/backend.go:85",
                 "db file is flocked by another process, or taking too long",
                 "path" => db.display().to_string(),
@@ -133,28 +134,40 @@ impl Paths {
 /// `client/pkg/fileutil/fileutil.go`, 3.5.16.
 fn warn_of_access(path: &Path) {
     const PRIVATE: u32 = 0o700;
-    let Ok(found) = fs::metadata(path) else {
+    let Ok(found) = fs().metadata(path) else {
         return;
     };
-    if found.mode() & 0o777 == PRIVATE {
+    if found.mode & 0o777 == PRIVATE {
         return;
     }
     let error = format!(
         "directory {:?} exist, but the permission is {:?}. The recommended permission is \
          \"-rwx------\" to prevent possible unprivileged access to the data",
         path.display().to_string(),
-        go::directory_mode(found.mode()),
+        go::directory_mode(found.mode),
     );
     crate::warn!("fileutil/fileutil.go:53", "check file permission", "error" => error);
 }
 
 fn make_dir(path: &Path) -> std::io::Result<()> {
     warn_of_access(path);
-    DirBuilder::new().recursive(true).mode(0o700).create(path)?;
+    fs().create_dir_all(path)?;
     // Like etcd, detect an unwritable directory early.
     let probe = path.join(".touch");
-    fs::write(&probe, "")?;
-    fs::remove_file(probe)
+    fs().open(&probe, Open::Truncate(0o600))?;
+    fs().remove_file(&probe)
+}
+
+/// Makes the names of these files and directories durable.
+fn sync_names(paths: &[&Path]) -> Result<(), EtcdError> {
+    paths.iter().try_for_each(|path| {
+        fs().sync_parent(path).map_err(|error| {
+            start_error(format!(
+                "cannot sync the directory of {}: {error}",
+                path.display()
+            ))
+        })
+    })
 }
 
 fn storage(error: wal::Error) -> EtcdError {
@@ -178,7 +191,7 @@ fn is_stillborn(config: &Config, paths: &Paths) -> Result<bool, EtcdError> {
     if !contents.entries.is_empty() || contents.hard_state != HardState::default() {
         return Ok(false);
     }
-    fs::remove_dir_all(&paths.wal).map_err(|error| {
+    fs().remove_dir_all(&paths.wal).map_err(|error| {
         start_error(format!(
             "cannot remove the empty log {}: {error}",
             paths.wal.display()
@@ -198,6 +211,12 @@ fn fresh(
     remotes: Vec<Member>,
 ) -> Result<Boot, EtcdError> {
     let backend = Backend::open(config, paths)?;
+    if !config.unsafe_no_fsync {
+        // The log is only as durable as the names that lead to it. The data directory's parent may not
+        // be readable.
+        let _ = fs().sync_parent(&config.data_dir);
+        sync_names(&[&paths.member, &paths.db])?;
+    }
     // A restored database, or one that lost its log, already lists members. Clear them, so that the
     // new log's configuration changes reach raft.
     backend.store.set_membership(mvcc::Membership::default());
@@ -205,10 +224,7 @@ fn fresh(
         node_id: identity.member_id,
         cluster_id: identity.cluster_id,
     };
-    let options = wal_options(config);
-    let mut wal =
-        Wal::create_with(&paths.wal, metadata.encode_to_vec().into(), options).map_err(storage)?;
-    crate::info!("etcdserver/raft.go:497", "starting local member",
+    crate::info!("etcdserver/raft.go:505", "starting local member",
         "local-member-id" => format!("{:x}", identity.member_id),
         "cluster-id" => format!("{:x}", identity.cluster_id));
     let mut members: Vec<_> = if remotes.is_empty() {
@@ -239,7 +255,9 @@ fn fresh(
             commit,
         },
     };
-    wal.save(&hard_state, &entries).map_err(storage)?;
+    let (metadata, options) = (metadata.encode_to_vec().into(), wal_options(config));
+    let wal = Wal::create_with_entries(&paths.wal, metadata, options, &hard_state, &entries)
+        .map_err(storage)?;
     Ok(Boot {
         identity,
         backend,
@@ -262,7 +280,7 @@ fn fresh(
 fn wal_options(config: &Config) -> wal::Options {
     wal::Options {
         sync: !config.unsafe_no_fsync,
-        ..wal::Options::default()
+        segment_bytes: config.wal_segment_bytes,
     }
 }
 

@@ -1,9 +1,6 @@
 //! Members: listing, adding, removing, updating, promoting.
 
-use std::{
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::{sync::Arc, time::Duration};
 
 use mvcc::{Context, Member, Membership};
 use wire::{
@@ -12,6 +9,7 @@ use wire::{
 };
 
 use super::{Caller, EtcdError, Server};
+use crate::rt;
 
 /// How long connections must have lasted before membership changes are allowed.
 const HEALTH_INTERVAL: Duration = Duration::from_secs(5);
@@ -121,8 +119,8 @@ impl Server {
     }
 
     async fn promote_at_leader(&self, id: u64) -> Result<Vec<pb::Member>, EtcdError> {
-        let deadline = tokio::time::Instant::now() + self.request_timeout();
-        while tokio::time::Instant::now() < deadline {
+        let deadline = rt::now() + self.request_timeout();
+        while rt::now() < deadline {
             for url in self.wait_leader(deadline).await? {
                 match self.0.peers.promote(url, id, self.request_timeout()).await {
                     Ok(json) => return members_from_json(&json),
@@ -134,7 +132,7 @@ impl Server {
                     Err(_) => {}
                 }
             }
-            tokio::time::sleep(Duration::from_millis(50)).await;
+            rt::sleep(Duration::from_millis(50)).await;
         }
         Err(EtcdError::Timeout)
     }
@@ -229,7 +227,11 @@ impl Server {
             }
         }
         let voters = self.voting_ids();
-        if self.connected_since(&voters, HEALTH_INTERVAL) < voters.len() {
+        let needed = match etcd_line::since_3_6() {
+            true => quorum(voters.len() + 1).min(voters.len()),
+            false => voters.len(),
+        };
+        if self.connected_since(&voters, HEALTH_INTERVAL) < needed {
             return Err(EtcdError::Unhealthy);
         }
         Ok(())
@@ -276,7 +278,7 @@ impl Server {
 
     /// How many of `ids` have been connected for `at_least`. This member always counts.
     pub(crate) fn connected_since(&self, ids: &[u64], at_least: Duration) -> usize {
-        let now = Instant::now();
+        let now = rt::now();
         let transport = self.transport();
         ids.iter()
             .filter(|&&id| {

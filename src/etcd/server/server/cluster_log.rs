@@ -3,7 +3,7 @@
 
 use mvcc::{ConfChanged, Membership};
 
-use super::{Identity, background::short};
+use super::{Identity, versions::short};
 
 fn ids(identity: Identity) -> (String, String) {
     (

@@ -57,6 +57,8 @@ pub struct Config {
     pub max_snapshots: usize,
     /// `--max-wals`; 0 keeps all.
     pub max_wals: usize,
+    /// The size at which the log moves on to a new file. No flag sets it.
+    pub wal_segment_bytes: u64,
     /// `--quota-backend-bytes`; 0 is etcd's 2 GiB, negative switches the quota off.
     pub quota_backend_bytes: i64,
     /// `--backend-batch-interval`; zero is etcd's 100 ms.
@@ -85,6 +87,12 @@ pub struct Config {
     pub initial_corrupt_check: bool,
     /// `--experimental-corrupt-check-time`; zero switches it off.
     pub corrupt_check_time: Duration,
+    /// `--experimental-compact-hash-check-enabled`.
+    pub compact_hash_check: bool,
+    /// `--experimental-compact-hash-check-time`.
+    pub compact_hash_check_time: Duration,
+    /// `--v2-deprecation`; `None` for `not-yet`. All later stages forbid user data in the v2 store.
+    pub v2_deprecation: Option<String>,
     /// `--experimental-stop-grpc-service-on-defrag`: gRPC's health service reports `NOT_SERVING`
     /// during defragmentation.
     pub stop_grpc_service_on_defrag: bool,
@@ -100,7 +108,7 @@ pub struct Config {
     /// `--experimental-warning-apply-duration`: requests that take longer than this are logged;
     /// zero is etcd's 100 ms.
     pub warning_apply_duration: Duration,
-    /// `--experimental-max-learners`.
+    /// `--max-learners`, since 3.6.
     pub max_learners: usize,
     /// `--client-cert-auth`: the client certificate identifies the user.
     pub client_cert_auth: bool,
@@ -131,6 +139,7 @@ impl Default for Config {
             snapshot_catchup_entries: 5000,
             max_snapshots: 5,
             max_wals: 5,
+            wal_segment_bytes: wal::SEGMENT_BYTES,
             quota_backend_bytes: 0,
             backend_batch_interval: Duration::ZERO,
             backend_batch_limit: 0,
@@ -145,6 +154,9 @@ impl Default for Config {
             unsafe_no_fsync: false,
             initial_corrupt_check: false,
             corrupt_check_time: Duration::ZERO,
+            compact_hash_check: false,
+            compact_hash_check_time: Duration::from_secs(60),
+            v2_deprecation: None,
             stop_grpc_service_on_defrag: false,
             bootstrap_defrag_threshold_bytes: 0,
             downgrade_check_time: Duration::from_secs(5),

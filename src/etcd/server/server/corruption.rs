@@ -8,6 +8,7 @@ use serde::Deserialize;
 use wire::etcdserverpb::{AlarmRequest, AlarmType, alarm_request::AlarmAction};
 
 use super::{Caller, EtcdError, Server};
+use crate::rt;
 
 /// A peer's response. Go omits zero values.
 #[derive(Default, Deserialize)]
@@ -160,7 +161,7 @@ impl Server {
             "local-member-id" => format!("{:x}", self.id()),
             "interval" => format!("{}s", interval.as_secs()));
         loop {
-            tokio::time::sleep(interval).await;
+            rt::sleep(interval).await;
             if !self.is_leader() {
                 continue;
             }
@@ -172,6 +173,62 @@ impl Server {
                     "error" => error.to_string()),
             }
         }
+    }
+
+    /// On the leader, compares the hashes that members computed while compacting, newest first,
+    /// until all members can answer for one (`--experimental-compact-hash-check-enabled`).
+    pub(crate) async fn check_compactions(self) {
+        if !self.0.config.compact_hash_check {
+            return;
+        }
+        let mut verified_revision = 0;
+        loop {
+            crate::rt::sleep(self.0.config.compact_hash_check_time).await;
+            if self.is_leader() {
+                self.check_new_compactions(&mut verified_revision).await;
+            }
+        }
+    }
+
+    async fn check_new_compactions(&self, verified_revision: &mut i64) {
+        crate::info!("etcdserver/corrupt.go:276", "starting compact hash check",
+            "local-member-id" => format!("{:x}", self.id()),
+            "timeout" => go::duration(self.request_timeout()));
+        let mut hashes = self.0.store.compaction_hashes();
+        hashes.retain(|own| own.revision > *verified_revision);
+        let peer_count = self.membership().members.len().saturating_sub(1);
+        for (at, own) in hashes.iter().rev().enumerate().filter(|_| peer_count > 0) {
+            let mut peers = self.peer_hashes(own.revision).await;
+            peers.retain(|peer| peer.compact_revision == own.compact_revision);
+            for peer in &peers {
+                if peer.hash != own.hash {
+                    crate::error!("etcdserver/corrupt.go:300", "failed compaction hash check",
+                        "revision" => own.revision,
+                        "leader-compact-revision" => own.compact_revision,
+                        "leader-hash" => own.hash,
+                        "follower-compact-revision" => peer.compact_revision,
+                        "follower-hash" => peer.hash,
+                        "follower-peer-id" => format!("{:x}", peer.id));
+                    return self.raise_corrupt().await;
+                }
+                crate::info!("etcdserver/corrupt.go:311", "successfully checked hash on follower",
+                    "revision" => own.revision, "peer-id" => format!("{:x}", peer.id));
+            }
+            if peers.len() == peer_count {
+                crate::info!("etcdserver/corrupt.go:317", "successfully checked hash on whole cluster",
+                    "number-of-peers-checked" => peer_count, "revision" => own.revision);
+                crate::info!("etcdserver/corrupt.go:326", "finished compaction hash check",
+                    "number-of-hashes-checked" => at + 1);
+                *verified_revision = own.revision;
+                return;
+            }
+            crate::warn!("etcdserver/corrupt.go:329",
+                "skipped revision in compaction hash check; was not able to check all peers",
+                "number-of-peers-checked" => peers.len(),
+                "number-of-peers" => peer_count, "revision" => own.revision);
+        }
+        crate::info!("etcdserver/corrupt.go:335", "finished compaction hash check",
+            "number-of-hashes-checked" => hashes.len());
     }
 
     async fn find_corruption(&self) -> Result<bool, EtcdError> {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use etcd_line::since_3_6;
 use wire::{
     etcdserverpb::{
         DowngradeRequest, DowngradeResponse, InternalRaftRequest,
@@ -11,6 +12,7 @@ use wire::{
 };
 
 use super::{Caller, EtcdError, Server};
+use crate::rt;
 
 /// A cluster version: major and minor.
 type Version = (i64, i64);
@@ -24,6 +26,13 @@ impl Server {
         match DowngradeAction::try_from(request.action) {
             Ok(DowngradeAction::Validate) => self.downgrade_validate(&request.version).await,
             Ok(DowngradeAction::Enable) => self.downgrade_enable(&request.version).await,
+            // Since 3.6, a failure to cancel is only logged.
+            Ok(DowngradeAction::Cancel) if since_3_6() => {
+                if let Err(error) = self.downgrade_cancel().await {
+                    crate::warn!("etcdserver/v3_server.go:1090", "failed to cancel downgrade", "error" => error.to_string());
+                }
+                Ok(self.downgrade_response())
+            }
             Ok(DowngradeAction::Cancel) => self.downgrade_cancel().await,
             Err(_) => Err(EtcdError::UnknownMethod),
         }
@@ -42,10 +51,19 @@ impl Server {
         if self.membership().downgrade.enabled {
             return Err(EtcdError::DowngradeInProcess);
         }
-        Ok(DowngradeResponse {
+        Ok(self.downgrade_response())
+    }
+
+    fn downgrade_response(&self) -> DowngradeResponse {
+        let version = self.cluster_version().unwrap_or_default();
+        DowngradeResponse {
             header: Some(self.header_at(self.store().revision())),
-            version: present,
-        })
+            version: if since_3_6() {
+                super::versions::short(&version)
+            } else {
+                version
+            },
+        }
     }
 
     async fn downgrade_enable(&self, target: &str) -> Result<DowngradeResponse, EtcdError> {
@@ -75,14 +93,18 @@ impl Server {
         &self,
         set: DowngradeInfoSetRequest,
     ) -> Result<DowngradeResponse, EtcdError> {
-        let until = tokio::time::Instant::now() + self.request_timeout();
+        let until = rt::now() + self.request_timeout();
         let request = InternalRaftRequest {
             downgrade_info_set: Some(set),
             ..Default::default()
         };
         self.propose(&Caller::nobody(), request).await?;
+        if since_3_6() {
+            return Ok(self.downgrade_response());
+        }
         tokio::select! {
-            () = tokio::time::sleep_until(until) => Err(EtcdError::Timeout),
+            biased;
+            () = rt::sleep_until(until) => Err(EtcdError::Timeout),
             () = self.0.stopping.cancelled() => Err(EtcdError::Stopped),
         }
     }
@@ -94,7 +116,7 @@ impl Server {
             return;
         }
         loop {
-            tokio::time::sleep(period).await;
+            rt::sleep(period).await;
             let downgrade = self.membership().downgrade.clone();
             if !self.is_leader() || !downgrade.enabled {
                 continue;
@@ -114,30 +136,17 @@ impl Server {
         }
     }
 
-    /// Whether every member says that this is the version of the cluster.
+    /// Whether every member reports this version: as its own since 3.6, as the cluster's before.
     async fn all_are_at(&self, target: Option<Version>) -> bool {
-        if self.cluster_version().as_deref().and_then(cluster_version) != target {
-            return false;
-        }
-        let membership = self.membership();
-        for member in membership.members.values() {
-            if member.id == self.id() {
-                continue;
-            }
-            let mut found = None;
-            for url in &member.peer_urls {
-                let asked = self.0.peers.version(url.clone(), self.request_timeout());
-                found = asked.await.ok();
-                if found.is_some() {
-                    break;
-                }
-            }
-            let at = found.and_then(|versions| cluster_version(&versions.cluster));
-            if at != target {
-                return false;
-            }
-        }
-        true
+        self.member_versions().await.is_some_and(|all| {
+            all.iter().all(|one| {
+                cluster_version(if since_3_6() {
+                    &one.server
+                } else {
+                    &one.cluster
+                }) == target
+            })
+        })
     }
 }
 

@@ -8,6 +8,7 @@ use wire::raftpb::{Message, MessageType};
 
 use super::{BoxFuture, EtcdError, IncomingSnapshot, Inner, RaftInbox};
 use crate::raft::events::Event;
+use crate::rt;
 
 /// How long the log is kept after a snapshot was sent, for the follower to catch up
 /// from there (`releaseDelayAfterSnapshot`).
@@ -23,12 +24,10 @@ impl Inbox {
         let Some(inner) = self.0.upgrade() else {
             return;
         };
-        if let Err(TrySendError::Full(event)) = inner.inbox.try_send(event)
-            && let Ok(runtime) = tokio::runtime::Handle::try_current()
-        {
+        if let Err(TrySendError::Full(event)) = inner.inbox.try_send(event) {
             let inbox = inner.inbox.clone();
             // If it is closed the member has stopped.
-            runtime.spawn(async move { inbox.send(event).await });
+            rt::spawn(async move { drop(inbox.send(event).await) });
         }
     }
 }
@@ -52,6 +51,12 @@ impl RaftInbox for Inbox {
                 return Err(EtcdError::Peer(
                     "cannot process message to mismatch member".into(),
                 ));
+            }
+            // Once in the log, a snapshot that can't be installed would prevent every start.
+            if message.r#type() == MessageType::MsgSnap {
+                super::snapshots::membership(&message.snapshot)
+                    .and_then(|_| inner.snapshotter.db_path(message.snapshot.metadata.index))
+                    .map_err(|error| EtcdError::Peer(error.to_string()))?;
             }
             if message.r#type() == MessageType::MsgApp {
                 inner
@@ -82,16 +87,12 @@ impl RaftInbox for Inbox {
             return;
         };
         let progress = inner.progress.clone();
-        let release = move || {
+        rt::spawn(async move {
+            if ok {
+                rt::sleep(RELEASE_DELAY).await;
+            }
             progress.snapshots_in_flight.fetch_sub(1, Ordering::Relaxed);
-        };
-        match tokio::runtime::Handle::try_current() {
-            Ok(runtime) if ok => drop(runtime.spawn(async move {
-                tokio::time::sleep(RELEASE_DELAY).await;
-                release();
-            })),
-            _ => release(),
-        }
+        });
     }
 
     fn receive_snapshot(&self, index: u64) -> io::Result<Box<dyn IncomingSnapshot>> {
@@ -99,18 +100,24 @@ impl RaftInbox for Inbox {
             .0
             .upgrade()
             .ok_or_else(|| io::Error::other("the member has stopped"))?;
-        Ok(Box::new(Incoming(inner.snapshotter.receive_db(index)?)))
+        Ok(Box::new(Incoming(inner.snapshotter.receive_db(index)?, 0)))
     }
 }
 
-struct Incoming(wal::IncomingDb);
+/// The file, and its size so far in bytes.
+struct Incoming(wal::IncomingDb, u64);
 
 impl IncomingSnapshot for Incoming {
     fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
+        self.1 += bytes.len() as u64;
         self.0.write(bytes)
     }
 
     fn finish(self: Box<Self>) -> io::Result<PathBuf> {
-        self.0.finish()
+        let path = self.0.finish()?;
+        crate::info!("snap/db.go:66", "saved database snapshot to disk",
+            "path" => path.display().to_string(),
+            "bytes" => self.1, "size" => go::humanize::bytes(self.1));
+        Ok(path)
     }
 }

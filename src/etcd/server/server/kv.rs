@@ -13,8 +13,9 @@ use wire::{
     raftpb::ConfChange,
 };
 
-use super::{Caller, EtcdError, Server};
+use super::{BoxFuture, Caller, EtcdError, Server};
 use crate::progress::{Outcome, Waiter};
+use crate::rt;
 use crate::{
     log,
     measures::{Took, While, measures},
@@ -33,9 +34,9 @@ impl Server {
         request: pb::RangeRequest,
     ) -> Result<pb::RangeResponse, EtcdError> {
         mvcc::check_range_request(&request)?;
-        let (asked, begun) = (request.clone(), Instant::now());
-        let outcome = self.read_range(caller, request).await;
-        log::read_range(&asked, &outcome, self.took(begun));
+        let begun = Instant::now();
+        let outcome = self.read_range(caller, &request).await;
+        log::read_range(&request, &outcome, self.took(begun));
         let mut response = outcome?;
         self.fill(&mut response.header);
         Ok(response)
@@ -44,12 +45,17 @@ impl Server {
     async fn read_range(
         &self,
         caller: &Caller,
-        request: pb::RangeRequest,
+        request: &pb::RangeRequest,
     ) -> Result<pb::RangeResponse, EtcdError> {
         if !request.serializable {
             self.linearizable_read_notify().await?;
         }
         let who = self.identify(caller).await?;
+        // Reading one key takes less time than waking a thread.
+        if request.range_end.is_empty() {
+            return Ok(self.0.store.range(&who, request)?);
+        }
+        let request = request.clone();
         self.blocking(move |store| store.range(&who, &request))
             .await
     }
@@ -170,7 +176,8 @@ impl Server {
             .is_some_and(|pending| pending <= revision)
         {
             tokio::select! {
-                () = tokio::time::sleep(Duration::from_millis(10)) => {}
+                biased;
+                () = rt::sleep(Duration::from_millis(10)) => {}
                 () = self.0.stopping.cancelled() => return Err(EtcdError::Stopped),
             }
         }
@@ -180,9 +187,17 @@ impl Server {
     /// Waits until everything that was committed in the cluster when this was called
     /// is applied here. A read after it is linearizable.
     pub async fn linearizable_read_notify(&self) -> Result<(), EtcdError> {
+        if self.0.progress.can_read_locally() {
+            return Ok(());
+        }
+        #[cfg(test)]
+        if crate::testing::Bug::ReadWithoutIndex.is_planted() && self.is_leader() {
+            return Ok(());
+        }
         let (sender, receiver) = tokio::sync::oneshot::channel();
         self.0.reads.send(sender).map_err(|_| EtcdError::Stopped)?;
         tokio::select! {
+            biased;
             answer = receiver => answer.map_err(|_| EtcdError::Stopped)?,
             () = self.0.stopping.cancelled() => Err(EtcdError::Stopped),
         }
@@ -194,7 +209,7 @@ impl Server {
         work: impl FnOnce(&Arc<mvcc::Store>) -> mvcc::Result<T> + Send + 'static,
     ) -> Result<T, EtcdError> {
         let store = self.0.store.clone();
-        match tokio::task::spawn_blocking(move || work(&store)).await {
+        match rt::blocking(move || work(&store)).await {
             Ok(result) => Ok(result?),
             Err(error) => Err(EtcdError::of_task(error)),
         }
@@ -202,36 +217,52 @@ impl Server {
 
     /// Like [`Server::propose`], but fails and raises the NOSPACE alarm if the request could exceed
     /// the quota (etcd's `quota.go` and `v3rpc/quota.go`).
-    pub(crate) async fn propose_within_quota(
+    pub(crate) fn propose_within_quota(
         &self,
         caller: &Caller,
         request: InternalRaftRequest,
-    ) -> Result<Response, EtcdError> {
-        if !self.0.store.within_quota(mvcc::request_cost(&request)) {
-            let server = self.clone();
-            tokio::spawn(async move { server.raise_nospace().await });
-            return Err(EtcdError::NoSpace);
-        }
-        self.propose(caller, request).await
+    ) -> impl Future<Output = Result<Response, EtcdError>> {
+        self.submit(
+            caller,
+            mvcc::request_cost(&request),
+            Box::new(request),
+            None,
+        )
     }
 
     /// Proposes a NOSPACE alarm for this member.
-    pub(crate) async fn raise_nospace(&self) {
+    pub(crate) fn raise_nospace(self) -> BoxFuture<'static, ()> {
         let alarm = pb::AlarmRequest {
             member_id: self.id(),
             action: AlarmAction::Activate.into(),
             alarm: AlarmType::Nospace.into(),
         };
         // If this fails the next write raises it again.
-        let _ = self.alarm(&Caller::nobody(), alarm).await;
+        Box::pin(async move { drop(self.alarm(&Caller::nobody(), alarm).await) })
     }
 
     /// Proposes a request with the caller's identity, and waits until this member has applied it.
-    pub(crate) async fn propose(
+    pub(crate) fn propose(
         &self,
         caller: &Caller,
-        mut request: InternalRaftRequest,
+        request: InternalRaftRequest,
+    ) -> impl Future<Output = Result<Response, EtcdError>> {
+        self.submit(caller, 0, Box::new(request), None)
+    }
+
+    /// The request is boxed because it is large, and every enclosing future would hold a copy. With
+    /// `leader_term`, it fails unless this member still leads in that term.
+    pub(super) async fn submit(
+        &self,
+        caller: &Caller,
+        cost_bytes: u64,
+        mut request: Box<InternalRaftRequest>,
+        leader_term: Option<u64>,
     ) -> Result<Response, EtcdError> {
+        if !self.0.store.within_quota(cost_bytes) {
+            rt::spawn(self.clone().raise_nospace());
+            return Err(EtcdError::NoSpace);
+        }
         let progress = &self.0.progress;
         if progress.committed() > progress.applied() + MAX_APPLY_GAP {
             return Err(EtcdError::TooManyRequests);
@@ -247,11 +278,16 @@ impl Server {
             auth_revision: who.revision,
         });
         let data = Bytes::from(request.encode_to_vec());
+        drop(request);
         if data.len() > self.0.config.max_request_bytes {
             return Err(EtcdError::RequestTooLarge);
         }
         let waiter = self.0.waiters.register(id);
-        match self.wait_for(waiter, Event::Propose { id, data }).await? {
+        let event = match leader_term {
+            Some(term) => Event::ProposeAsLeader { id, data, term },
+            None => Event::Propose { id, data },
+        };
+        match self.wait_for(waiter, event).await? {
             Outcome::Applied(result) => Ok(result?),
             Outcome::Dropped(error) => Err(error),
             Outcome::Changed(_) => Err(EtcdError::Stopped),
@@ -292,9 +328,9 @@ impl Server {
             (&mut waiter.receiver).await.map_err(|_| EtcdError::Stopped)
         };
         let outcome = tokio::select! {
+            biased;
             outcome = waiting => outcome,
-            () = tokio::time::sleep(self.request_timeout()) => Err(self.timeout_error(started)),
-            () = self.0.stopping.cancelled() => Err(EtcdError::Stopped),
+            () = rt::sleep(self.request_timeout()) => Err(self.timeout_error(started)),
         };
         if !matches!(outcome, Ok(Outcome::Applied(_) | Outcome::Changed(_))) {
             measures().proposals_failed.inc();

@@ -1,13 +1,16 @@
 //! Leases. Grants and revocations go through the log; renewals only to the leader.
 
-use std::time::Duration;
+use std::{
+    sync::atomic::Ordering,
+    time::{Duration, Instant},
+};
 
 use mvcc::{Renewed, Response};
-use tokio::time::Instant;
 use wire::etcdserverpb::{self as pb, InternalRaftRequest};
 
 use super::{Caller, EtcdError, Server};
 use crate::measures::measures;
+use crate::rt;
 
 /// How long a renewal waits for the log to be applied (`v3_server.go`, `applyTimeout`).
 const APPLY_TIMEOUT: Duration = Duration::from_secs(1);
@@ -62,8 +65,8 @@ impl Server {
                 answer => return answer,
             }
         }
-        let deadline = Instant::now() + self.request_timeout();
-        while Instant::now() < deadline {
+        let deadline = rt::now() + self.request_timeout();
+        while rt::now() < deadline {
             for url in self.wait_leader(deadline).await? {
                 match self
                     .0
@@ -78,14 +81,19 @@ impl Server {
                     Err(_) => {}
                 }
             }
-            tokio::time::sleep(Duration::from_millis(50)).await;
+            rt::sleep(Duration::from_millis(50)).await;
         }
         Err(EtcdError::Timeout)
     }
 
     /// Renews a lease as the leader (the peer request `/leases`).
     pub async fn lease_renew_local(&self, id: i64) -> Result<i64, EtcdError> {
-        if !self.ensure_leadership().await {
+        let leads = match self.0.store.lease_exists(id) {
+            true => self.ensure_leadership().await,
+            // A successor may have granted it a moment ago.
+            false => self.is_leader() && self.confirm_leadership().await,
+        };
+        if !leads {
             return Err(mvcc::Error::NotPrimary.into());
         }
         self.wait_applied().await?;
@@ -107,7 +115,8 @@ impl Server {
                 }
                 // The lease has expired and is being revoked, so the renewal must not succeed.
                 Renewed::Expiring => tokio::select! {
-                    () = tokio::time::sleep(Duration::from_millis(50)) => {}
+                    biased;
+                    () = rt::sleep(Duration::from_millis(50)) => {}
                     () = self.0.stopping.cancelled() => return Err(EtcdError::Stopped),
                 },
             }
@@ -154,8 +163,8 @@ impl Server {
         if self.is_leader() {
             return self.lease_time_to_live_local(request).await;
         }
-        let deadline = Instant::now() + self.request_timeout();
-        while Instant::now() < deadline {
+        let deadline = rt::now() + self.request_timeout();
+        while rt::now() < deadline {
             for url in self.wait_leader(deadline).await? {
                 let asked = self
                     .0
@@ -172,7 +181,7 @@ impl Server {
                     Err(_) => {}
                 }
             }
-            tokio::time::sleep(Duration::from_millis(50)).await;
+            rt::sleep(Duration::from_millis(50)).await;
         }
         Err(EtcdError::Timeout)
     }
@@ -210,29 +219,42 @@ impl Server {
     /// Waits until everything committed by now is applied, for a second at most.
     pub(crate) async fn wait_applied(&self) -> Result<(), EtcdError> {
         let wanted = self.0.progress.committed();
+        if self.0.progress.applied() >= wanted {
+            return Ok(());
+        }
         let mut applied = self.0.progress.applied.subscribe();
         tokio::select! {
+            biased;
             reached = applied.wait_for(|applied| *applied >= wanted) => {
                 reached.map(drop).map_err(|_| EtcdError::Stopped)
             }
-            () = tokio::time::sleep(APPLY_TIMEOUT) => Err(EtcdError::TimeoutWaitAppliedIndex),
+            () = rt::sleep(APPLY_TIMEOUT) => Err(EtcdError::TimeoutWaitAppliedIndex),
             () = self.0.stopping.cancelled() => Err(EtcdError::Stopped),
         }
     }
 
-    /// Confirms that this member is still the leader, by recent ticks or by asking a quorum.
+    /// Whether a quorum has confirmed this leader within three heartbeats, asking it if necessary.
+    /// That is recent enough to renew a lease, because a successor extends all leases by an election
+    /// timeout.
     pub(crate) async fn ensure_leadership(&self) -> bool {
-        let ticked = self
-            .0
-            .progress
-            .ticked
-            .load(std::sync::atomic::Ordering::Relaxed);
-        let threshold = 3 * self.0.config.heartbeat_ms;
-        if ticked + threshold > self.0.clock.monotonic() {
-            return true;
+        let until = self.0.progress.confirmed_until.load(Ordering::Relaxed);
+        self.is_leader() && (self.0.clock.monotonic() < until || self.confirm_leadership().await)
+    }
+
+    async fn confirm_leadership(&self) -> bool {
+        let until = self.0.clock.monotonic() + 3 * self.0.config.heartbeat_ms;
+        let read = Box::pin(rt::timeout(
+            self.request_timeout(),
+            self.linearizable_read_notify(),
+        ));
+        let confirmed = matches!(read.await, Ok(Ok(()))) && self.is_leader();
+        if confirmed {
+            self.0
+                .progress
+                .confirmed_until
+                .fetch_max(until, Ordering::Relaxed);
         }
-        let read = tokio::time::timeout(self.request_timeout(), self.linearizable_read_notify());
-        matches!(read.await, Ok(Ok(()))) && self.is_leader()
+        confirmed
     }
 
     /// Waits for a known leader and returns its peer URLs.
@@ -242,8 +264,9 @@ impl Server {
                 return Ok(leader.peer_urls.clone());
             }
             tokio::select! {
-                () = tokio::time::sleep(Duration::from_millis(self.0.config.election_ms)) => {}
-                () = tokio::time::sleep_until(deadline) => return Err(EtcdError::NoLeader),
+                biased;
+                () = rt::sleep(Duration::from_millis(self.0.config.election_ms)) => {}
+                () = rt::sleep_until(deadline) => return Err(EtcdError::NoLeader),
                 () = self.0.stopping.cancelled() => return Err(EtcdError::Stopped),
             }
         }

@@ -8,7 +8,8 @@ use std::{
 use mvcc::{Response, Store};
 use wire::etcdserverpb::{self as pb, AlarmType, InternalRaftRequest};
 
-use super::{Caller, EtcdError, Server, VERSION};
+use super::{Caller, EtcdError, Server};
+use crate::rt;
 use crate::{
     measures::{While, measures, timed},
     raft::events::Event,
@@ -26,7 +27,7 @@ impl Server {
         errors.extend(self.0.store.alarms().iter().map(alarm_text));
         pb::StatusResponse {
             header: Some(self.header_at(self.0.store.revision())),
-            version: VERSION.to_owned(),
+            version: etcd_line::version().to_owned(),
             db_size: self.0.store.size_bytes() as i64,
             leader,
             raft_index: progress.committed(),
@@ -35,6 +36,29 @@ impl Server {
             errors,
             db_size_in_use: self.0.store.in_use_bytes() as i64,
             is_learner: self.is_learner(),
+            ..self.status_since_3_6()
+        }
+    }
+
+    fn status_since_3_6(&self) -> pb::StatusResponse {
+        if !etcd_line::since_3_6() {
+            return pb::StatusResponse::default();
+        }
+        let mvcc::Downgrade {
+            enabled,
+            target_version,
+        } = self.membership().downgrade.clone();
+        pb::StatusResponse {
+            storage_version: self.0.store.storage_version().unwrap_or_default(),
+            db_size_quota: match self.0.config.quota_backend_bytes {
+                0 => mvcc::DEFAULT_QUOTA,
+                bytes => bytes,
+            },
+            downgrade_info: Some(pb::DowngradeInfo {
+                enabled,
+                target_version,
+            }),
+            ..Default::default()
         }
     }
 
@@ -58,6 +82,11 @@ impl Server {
             header: Some(self.header_at(current)),
             hash: found.hash,
             compact_revision: found.compact_revision,
+            hash_revision: if etcd_line::since_3_6() {
+                found.revision
+            } else {
+                0
+            },
         })
     }
 
@@ -119,7 +148,7 @@ impl Server {
         let mut lead = self.0.progress.lead.subscribe();
         self.send(Event::TransferLeader { target }).await?;
         let moved = lead.wait_for(|lead| *lead == target);
-        match tokio::time::timeout(self.request_timeout(), moved).await {
+        match rt::timeout(self.request_timeout(), moved).await {
             Ok(Ok(_)) => {
                 crate::info!("etcdserver/server.go:1520", "leadership transfer finished",
                     "local-member-id" => id,
@@ -171,13 +200,16 @@ impl Server {
         // Stop waiting if the target goes down too, as happens when the whole cluster stops.
         let gone = async {
             while transport.active_since(id).is_some() {
-                tokio::time::sleep(Duration::from_millis(20)).await;
+                rt::sleep(Duration::from_millis(20)).await;
             }
         };
         tokio::select! {
+            biased;
             // The others elect someone anyway if this fails.
-            moved = self.move_leader(id) => if let Err(error) = moved {
-                self.log_failed_transfer(&error);
+            moved = self.move_leader(id) => match moved {
+                // Proposals that arrived meanwhile are still on their way to the new leader.
+                Ok(()) => rt::sleep(Duration::from_millis(self.0.config.heartbeat_ms)).await,
+                Err(error) => self.log_failed_transfer(&error),
             },
             () = gone => {}
             () = self.0.stopping.cancelled() => {}
@@ -242,6 +274,9 @@ fn alarm_text(alarm: &pb::AlarmMember) -> String {
     }
     if alarm.alarm != AlarmType::None as i32 {
         text += &format!("alarm:{} ", alarm.alarm().as_str_name());
+    }
+    if etcd_line::since_3_7() {
+        text.pop();
     }
     text
 }

@@ -2,14 +2,12 @@
 
 use std::{sync::Arc, time::Duration};
 
-use tokio::{
-    sync::{mpsc, oneshot},
-    time::{Instant, sleep_until},
-};
+use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
 use super::EtcdError;
 use crate::progress::{Progress, RequestIds};
+use crate::rt;
 use crate::{measures::measures, raft::events::Event};
 
 /// Retry interval for an unanswered read index request (`readIndexRetryTime`).
@@ -33,6 +31,7 @@ impl Reads {
     pub(crate) async fn run(mut self) {
         let stopping = self.stopping.clone();
         tokio::select! {
+            biased;
             () = stopping.cancelled() => {}
             () = self.answer_all() => {}
         }
@@ -67,21 +66,25 @@ impl Reads {
 
     /// The leader's commit index, confirmed by a quorum after this was called.
     async fn current_index(&mut self) -> Result<u64, EtcdError> {
-        let id = self.ids.next();
+        let mut sent = Vec::new();
         let mut leaders = self.progress.leaders.subscribe();
         let mut first_commits = self.progress.first_commits.subscribe();
-        let deadline = Instant::now() + self.timeout;
+        let deadline = rt::now() + self.timeout;
         loop {
+            // A retry needs its own ID. Otherwise a late heartbeat response to the first attempt would
+            // confirm it, and with it every read that the leader has queued since.
+            let id = self.ids.next();
+            sent.push(id);
             self.inbox
                 .send(Event::ReadIndex { context: id })
                 .await
                 .map_err(|_| EtcdError::Stopped)?;
-            let retry = Instant::now() + RETRY;
+            let retry = rt::now() + RETRY;
             loop {
                 tokio::select! {
                     biased;
                     answer = self.answers.recv() => match answer {
-                        Some((context, index)) if context == id => return Ok(index),
+                        Some((context, index)) if sent.contains(&context) => return Ok(index),
                         // A response to an abandoned request.
                         Some(_) => {}
                         None => return Err(EtcdError::Stopped),
@@ -89,12 +92,15 @@ impl Reads {
                     _ = leaders.changed() => return Err(EtcdError::LeaderChanged),
                     // A new leader can't answer before an entry of its term is committed.
                     _ = first_commits.changed() => break,
-                    () = sleep_until(deadline) => {
+                    () = rt::sleep_until(deadline) => {
                         measures().slow_reads.inc();
+                        crate::warn!("etcdserver/v3_server.go:932",
+                            "timed out waiting for read index response (local node might have slow network)",
+                            "timeout" => go::duration(self.timeout));
                         return Err(EtcdError::Timeout);
                     }
-                    () = sleep_until(retry) => {
-                        crate::warn!("etcdserver/v3_server.go:892",
+                    () = rt::sleep_until(retry) => {
+                        crate::warn!("etcdserver/v3_server.go:920",
                             "waiting for ReadIndex response took too long, retrying",
                             "sent-request-id" => id, "retry-timeout" => "500ms");
                         break;

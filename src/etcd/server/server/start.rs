@@ -1,21 +1,18 @@
 //! A member's startup and shutdown.
 
 use std::{
-    sync::{Arc, OnceLock, mpsc as blocking},
+    sync::{Arc, OnceLock},
     thread,
     time::Duration,
 };
 
 use parking_lot::Mutex;
 use raft::RawNode;
-use tokio::{
-    sync::{Notify, mpsc, watch},
-    task::JoinSet,
-};
+use tokio::sync::{Notify, mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    Clock, Config, EtcdError, Inner, Network, Server, VERSION,
+    Clock, Config, EtcdError, Inner, Network, Server,
     apply::Applier,
     auth::bcrypt_cost,
     bootstrap::{self, Boot},
@@ -28,6 +25,7 @@ use crate::raft::{
     driver::Driver,
     events::{Event, Outlets},
 };
+use crate::rt;
 use crate::token::Tokens;
 
 /// Capacity of the raft loop's event queue.
@@ -104,6 +102,7 @@ impl Server {
                 .inspect_err(|_| server.transport().stop())?;
         }
         server.log_start();
+        server.log_purging();
         server.clone().run(boot, events, waiting_reads)?;
         Ok(server)
     }
@@ -131,9 +130,28 @@ impl Server {
             .unwrap_or_else(|| "to_be_decided".into());
         crate::info!("etcdserver/server.go:864", "starting etcd server",
             "local-member-id" => format!("{:x}", self.id()),
-            "local-server-version" => VERSION,
+            "local-server-version" => etcd_line::version(),
             "cluster-id" => format!("{:x}", self.cluster_id()),
             "cluster-version" => version);
+    }
+
+    fn log_purging(&self) {
+        let config = &self.0.config;
+        let snap = config.data_dir.join("member/snap");
+        let wal = config
+            .wal_dir
+            .clone()
+            .unwrap_or_else(|| snap.with_file_name("wal"));
+        for (dir, suffix, max) in [
+            (&snap, "snap.db", config.max_snapshots),
+            (&snap, "snap", config.max_snapshots),
+            (&wal, "wal", config.max_wals),
+        ] {
+            if max > 0 {
+                crate::info!("fileutil/purge.go:50", "started to purge file",
+                    "dir" => dir.display().to_string(), "suffix" => suffix, "max" => max, "interval" => "30s");
+            }
+        }
     }
 
     fn log_quota(&self) {
@@ -162,53 +180,43 @@ impl Server {
         let config = &self.0.config;
         let node = self.raft_node(&boot)?;
         let (done, done_receiver) = mpsc::unbounded_channel();
+        let tasks = rt::Tasks::default();
+        let (disk, disk_jobs) = mpsc::unbounded_channel();
+        let deferred = disk::Deferred::default();
+        let files = Disk {
+            wal: boot.wal,
+            snapshotter: boot.snapshotter,
+            keep_segments: config.max_wals,
+            keep_snapshots: config.max_snapshots,
+            deferred: deferred.clone(),
+        };
         let watched = Watched(self.clone(), "the log thread");
-        let (disk, disk_thread) = disk::spawn(
-            Disk {
-                wal: boot.wal,
-                snapshotter: boot.snapshotter,
-                keep_segments: config.max_wals,
-                keep_snapshots: config.max_snapshots,
-            },
-            done.clone(),
-            watched,
-        )
-        .map_err(thread_error)?;
+        tasks
+            .thread(
+                "etcd-wal",
+                watched,
+                disk::run(files, disk_jobs, done.clone()),
+            )
+            .map_err(thread_error)?;
 
-        let (apply, apply_jobs) = blocking::channel();
+        let (apply, apply_jobs) = mpsc::unbounded_channel();
         let applier = Applier {
             server: self.clone(),
             applied: boot.applied,
             done,
             disk: disk.clone(),
-            runtime: tokio::runtime::Handle::current(),
             db_path: boot.db_path,
         };
-        let apply_thread = thread::Builder::new()
-            .name("etcd-apply".into())
-            .spawn(move || {
-                let _watched = Watched(applier.server.clone(), "the apply thread");
-                applier.run(&apply_jobs);
-            })
-            .map_err(thread_error)?;
-
-        let (stop_commits, commits_stopped) = blocking::channel();
-        let interval = match config.backend_batch_interval {
-            Duration::ZERO => Duration::from_millis(100),
-            interval => interval,
-        };
-        let committer = self.clone();
-        let commit_thread = thread::Builder::new()
-            .name("etcd-commit".into())
-            .spawn(move || {
-                let _watched = Watched(committer.clone(), "the commit thread");
-                committer.commit_regularly(interval, &commits_stopped);
-            })
-            .map_err(thread_error)?;
+        tasks.spawn_to_completion(async move {
+            let _watched = Watched(applier.server.clone(), "the apply task");
+            applier.run(apply_jobs).await;
+        });
+        tasks.spawn(disk::purge_regularly(disk.clone()));
 
         let (read_states, answers) = mpsc::unbounded_channel();
         let outlets = Outlets {
             disk,
+            deferred,
             apply,
             reads: read_states,
             transport: self.transport(),
@@ -220,23 +228,26 @@ impl Server {
         };
         let driver = Driver::new(node, boot.log, outlets, config.snapshot_catchup_entries);
         let heartbeat = Duration::from_millis(config.heartbeat_ms.max(1));
-        let stopping = self.0.stopping.clone();
-        let raft_loop = tokio::spawn(async move {
-            driver
-                .run(events, done_receiver, heartbeat, stopping.cancelled_owned())
-                .await
+        let server = self.clone();
+        tasks.spawn(async move {
+            let watched = Watched(server, "the raft loop");
+            if let Err(error) = driver.run(events, done_receiver, heartbeat).await {
+                watched.0.fail(error);
+            }
         });
-        let tasks = self.background(Reads {
-            waiting: waiting_reads,
-            answers,
-            inbox: self.0.inbox.clone(),
-            progress: self.0.progress.clone(),
-            ids: RequestIds::new(self.id(), self.0.clock.wall()),
-            timeout: self.request_timeout(),
-            stopping: self.0.stopping.clone(),
-        });
-        let threads = [disk_thread, apply_thread];
-        tokio::spawn(self.end(raft_loop, tasks, threads, stop_commits, commit_thread));
+        self.background(
+            &tasks,
+            Reads {
+                waiting: waiting_reads,
+                answers,
+                inbox: self.0.inbox.clone(),
+                progress: self.0.progress.clone(),
+                ids: RequestIds::new(self.id(), self.0.clock.wall()),
+                timeout: self.request_timeout(),
+                stopping: self.0.stopping.clone(),
+            },
+        );
+        rt::spawn(self.end(tasks));
         Ok(())
     }
 
@@ -259,8 +270,8 @@ impl Server {
             .map_err(|error| EtcdError::Start(format!("raft can't start: {error}")))
     }
 
-    fn background(&self, reads: Reads) -> JoinSet<()> {
-        let mut tasks = JoinSet::new();
+    fn background(&self, tasks: &rt::Tasks, reads: Reads) {
+        tasks.spawn(self.clone().commit_regularly());
         tasks.spawn(reads.run());
         tasks.spawn(self.clone().publish());
         tasks.spawn(self.clone().compact_regularly());
@@ -271,8 +282,8 @@ impl Server {
         tasks.spawn(self.clone().monitor_downgrade());
         tasks.spawn(self.clone().auto_compact());
         tasks.spawn(self.clone().check_regularly());
+        tasks.spawn(self.clone().check_compactions());
         tasks.spawn(self.clone().hasten_election());
-        tasks
     }
 
     /// Fast-forwards most of the first election timeout once peers are connected (`adjustTicks`),
@@ -281,10 +292,12 @@ impl Server {
         let config = &self.0.config;
         let ticks = config.election_ms / config.heartbeat_ms.max(1);
         if !config.initial_election_tick_advance {
+            crate::info!("etcdserver/server.go:770", "skipping initial election tick advance", "election-ticks" => ticks);
             return;
         }
+        crate::info!("etcdserver/server.go:773", "starting initial election tick advance", "election-ticks" => ticks);
         for _ in 0..100 {
-            tokio::time::sleep(Duration::from_millis(50)).await;
+            rt::sleep(Duration::from_millis(50)).await;
             let others: Vec<_> = self
                 .membership()
                 .members
@@ -305,35 +318,23 @@ impl Server {
         }
     }
 
-    /// Waits for shutdown and cleans up: first the raft loop, then the threads it feeds.
-    async fn end(
-        self,
-        raft_loop: tokio::task::JoinHandle<Result<(), EtcdError>>,
-        mut tasks: JoinSet<()>,
-        threads: [thread::JoinHandle<()>; 2],
-        stop_commits: blocking::Sender<()>,
-        commit_thread: thread::JoinHandle<()>,
-    ) {
-        match raft_loop.await {
-            Ok(Ok(())) => {}
-            Ok(Err(error)) => self.fail(error),
-            Err(_) => self.fail(EtcdError::Storage("the raft loop panicked".into())),
-        }
-        self.0.stopping.cancel();
-        self.transport().stop();
+    /// Waits for shutdown and cleans up: first the tasks, then the threads they feed.
+    async fn end(self, tasks: rt::Tasks) {
+        self.0.stopping.cancelled().await;
         tasks.shutdown().await;
+        // The inbox is closed by now, so later proposals fail by themselves.
+        self.0.waiters.clear();
+        self.transport().stop();
         let db = self.0.db.lock().clone();
-        let joined = tokio::task::spawn_blocking(move || {
-            // A thread that panicked has nothing more to end.
-            for thread in threads {
-                let _ = thread.join();
-            }
-            drop(stop_commits);
-            let _ = commit_thread.join();
-            // Everything is written. Release the file even if handles to the member remain.
+        let closed = self.blocking(move |store| {
+            let committed = super::background::commit(store);
+            // Release the file even if handles to the member remain.
             let _ = db.close();
+            committed
         });
-        let _ = joined.await;
+        if let Err(error) = closed.await {
+            self.fail(error);
+        }
         self.0.stopped.cancel();
     }
 }

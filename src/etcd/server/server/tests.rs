@@ -1,7 +1,9 @@
 mod crash;
 mod crossing;
+mod fast_paths;
 mod network;
 mod process;
+mod sim;
 
 use std::{path::Path, sync::Arc, time::Duration};
 

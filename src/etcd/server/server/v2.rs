@@ -11,6 +11,7 @@ use wire::etcdserverpb as pb;
 use super::{EtcdError, Server};
 use crate::progress::Outcome;
 use crate::raft::events::Event;
+use crate::rt;
 
 /// How often the leader proposes a SYNC entry with the current time (`SyncTicker`).
 const SYNC_INTERVAL: Duration = Duration::from_millis(500);
@@ -110,7 +111,7 @@ impl Server {
     /// expire the same keys at the same entry.
     pub(crate) async fn sync_v2(self) {
         loop {
-            tokio::time::sleep(SYNC_INTERVAL).await;
+            rt::sleep(SYNC_INTERVAL).await;
             if !self.is_leader() || !self.0.store.v2_has_expiring() {
                 continue;
             }

@@ -7,7 +7,7 @@ use std::{
     sync::Arc,
 };
 
-use net::tls::{KeyPair, KeyPairError, Roots, SYSTEM_BUNDLES};
+use net::tls::{KeyPair, KeyPairError, Roots};
 use parking_lot::Mutex;
 use rustls::{
     SignatureScheme,
@@ -44,12 +44,6 @@ pub(super) fn roots(path: &Path) -> Result<Roots, TlsError> {
         ));
     }
     Ok(store)
-}
-
-/// The CAs of the system; those that rustls can't use are left out.
-pub(super) fn system_roots() -> Result<Roots, TlsError> {
-    let roots = Some(Roots::system()).filter(|roots| !roots.is_empty());
-    roots.ok_or_else(|| TlsError::NoRoots(SYSTEM_BUNDLES.join(", ")))
 }
 
 /// File metadata used to detect changes.

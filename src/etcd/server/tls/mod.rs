@@ -89,11 +89,6 @@ pub enum TlsError {
     /// Generating a self-signed certificate failed.
     #[error("cannot generate a self-signed certificate: {0}")]
     Generate(String),
-    /// No CA was named and the system has none.
-    #[error(
-        "no trusted CA is configured and there is no system CA bundle in {0}; set --trusted-ca-file or --peer-trusted-ca-file"
-    )]
-    NoRoots(String),
 }
 
 /// The TLS flags for the client or peer side. Empty if neither certificate nor key is set.
@@ -167,7 +162,7 @@ impl TlsInfo {
     pub fn server_config(&self) -> Result<ServerConfig, TlsError> {
         let (policy, identity) = (self.policy()?, self.own_pair()?);
         let clients = if self.trusted_ca_file.is_some() || self.client_cert_auth {
-            ClientAuth::Require(self.roots()?)
+            ClientAuth::Checked(self.roots()?, Box::new(self.peer_check(false)))
         } else {
             ClientAuth::None
         };
@@ -233,7 +228,7 @@ impl TlsInfo {
     fn roots(&self) -> Result<Roots, TlsError> {
         match &self.trusted_ca_file {
             Some(path) => load::roots(path),
-            None => load::system_roots(),
+            None => Ok(Roots::system()),
         }
     }
 

@@ -36,6 +36,8 @@ pub struct LeaseInternalResponse {
 /// The requests by one client.
 pub(super) struct Requests {
     pub(super) client: HttpClient,
+    /// Set once the member knows its identity.
+    pub(super) cluster_id: std::sync::Arc<std::sync::OnceLock<u64>>,
 }
 
 struct Reply {
@@ -66,6 +68,10 @@ impl Requests {
             EtcdError::Peer(format!("{} \"{address}\": {reason}", go_method(&method)))
         };
         let mut request = Request::builder().method(method.clone()).uri(&address);
+        // A member of another cluster may have taken over the address; its hashes don't count.
+        if let Some(id) = self.cluster_id.get() {
+            request = request.header("X-Etcd-Cluster-ID", super::hex_header(*id));
+        }
         let body = match body {
             Some((content_type, bytes)) => {
                 request = request.header(CONTENT_TYPE, content_type);

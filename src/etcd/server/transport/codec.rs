@@ -16,9 +16,8 @@ use wire::raftpb::{Entry, Message, MessageType};
 
 /// Maximum size of a stream message in bytes.
 pub const MESSAGE_LIMIT: u64 = 512 * 1024 * 1024;
-/// Maximum declared size in bytes of the message that precedes a snapshot. It only carries the
-/// small v2 store, and is read incrementally.
-pub const SNAPSHOT_MESSAGE_LIMIT: u64 = 1024 * 1024 * 1024 * 1024;
+/// Maximum number of entries in a message. An empty one takes 2 bytes on the wire and 56 in memory.
+const ENTRY_LIMIT: u64 = 1 << 20;
 
 const LINK_HEARTBEAT: u8 = 0;
 const APP_ENTRIES: u8 = 1;
@@ -170,7 +169,22 @@ pub async fn read_message(
     if length > limit {
         return Err(broken("rafthttp: error limit exceeded"));
     }
-    Message::decode(read_bytes(reader, length).await?).map_err(|error| broken(error.to_string()))
+    decode_message(read_bytes(reader, length).await?)
+}
+
+/// Decodes a message, unless it has too many entries.
+pub(super) fn decode_message(bytes: Bytes) -> io::Result<Message> {
+    if bytes.len() as u64 > ENTRY_LIMIT {
+        let mut rest = &bytes[..];
+        let fields = std::iter::from_fn(|| {
+            let (tag, kind) = prost::encoding::decode_key(&mut rest).ok()?;
+            prost::encoding::skip_field(kind, tag, &mut rest, Default::default()).ok()
+        });
+        if fields.take(ENTRY_LIMIT as usize).count() as u64 == ENTRY_LIMIT {
+            return Err(broken("rafthttp: error limit exceeded"));
+        }
+    }
+    Message::decode(bytes).map_err(|error| broken(error.to_string()))
 }
 
 impl Decoder {
@@ -223,7 +237,11 @@ impl Decoder {
         };
         message.set_type(MessageType::MsgApp);
         let mut left = MESSAGE_LIMIT;
-        for _ in 0..reader.read_u64().await? {
+        let count = reader.read_u64().await?;
+        if count > ENTRY_LIMIT || self.index.checked_add(count).is_none() {
+            return Err(broken("rafthttp: error limit exceeded"));
+        }
+        for _ in 0..count {
             let length = reader.read_u64().await?;
             left = left
                 .checked_sub(length)

@@ -4,23 +4,23 @@ use std::{io, sync::Arc};
 
 use axum::{body::Body, extract::Request, response::Response};
 use bytes::{Buf, Bytes};
+use etcd_line::major_minor;
 use futures_util::StreamExt;
 use http::{HeaderMap, Method, StatusCode};
 use http_body_util::{BodyExt, Limited};
 use prost::Message as _;
 use tokio::{io::AsyncReadExt, sync::mpsc, time};
 use tokio_util::io::StreamReader;
-use wire::raftpb::{Message, MessageType};
+use wire::raftpb::MessageType;
 
 use super::{
-    RaftTransport,
+    MIN_CLUSTER_VERSION, RaftTransport,
     codec::{self, Kind},
     stream,
 };
 use crate::{
     answer, metrics,
     server::{EtcdError, IncomingSnapshot, Transport},
-    version::{MIN_CLUSTER_VERSION, VERSION, major_minor},
 };
 
 /// Maximum size of a posted message in bytes.
@@ -75,7 +75,7 @@ impl RaftTransport {
             }
         };
         let length = bytes.len() as u64;
-        let message = match Message::decode(bytes) {
+        let message = match codec::decode_message(bytes) {
             Ok(message) => message,
             Err(error) => {
                 crate::warn!(
@@ -115,9 +115,10 @@ impl RaftTransport {
         {
             Ok(response) | Err(response) => response,
         };
-        response
-            .headers_mut()
-            .insert("X-Server-Version", http::HeaderValue::from_static(VERSION));
+        response.headers_mut().insert(
+            "X-Server-Version",
+            http::HeaderValue::from_static(etcd_line::version()),
+        );
         self.with_cluster_id(response)
     }
 
@@ -220,7 +221,7 @@ impl RaftTransport {
             .into_data_stream()
             .map(|chunk| chunk.map_err(io::Error::other));
         let mut reader = StreamReader::new(chunks);
-        let message = codec::read_message(&mut reader, codec::SNAPSHOT_MESSAGE_LIMIT)
+        let message = codec::read_message(&mut reader, codec::MESSAGE_LIMIT)
             .await
             .map_err(|error| {
                 answer::error(
@@ -239,7 +240,7 @@ impl RaftTransport {
         let index = message.snapshot.metadata.index;
         let size = message.encoded_len() as u64;
         crate::info!(
-            "rafthttp/http.go:266", "receiving database snapshot",
+            "rafthttp/http.go:257", "receiving database snapshot",
             "local-member-id" => format!("{:x}", self.shared.identity.member_id),
             "remote-snapshot-sender-id" => from, "incoming-snapshot-index" => index,
             "incoming-snapshot-message-size-bytes" => size, "incoming-snapshot-message-size" => go::humanize::bytes(size),
@@ -275,7 +276,7 @@ impl RaftTransport {
             .observe(begun.elapsed());
         super::received_bytes(message.from).add(size + bytes);
         crate::info!(
-            "rafthttp/http.go:303", "received and saved database snapshot",
+            "rafthttp/http.go:286", "received and saved database snapshot",
             "local-member-id" => format!("{:x}", self.shared.identity.member_id),
             "remote-snapshot-sender-id" => from, "incoming-snapshot-index" => index,
             "incoming-snapshot-size-bytes" => bytes, "incoming-snapshot-size" => go::humanize::bytes(bytes),
@@ -316,13 +317,14 @@ impl RaftTransport {
             text(headers, "X-Etcd-Cluster-ID"),
         );
         let own_cluster = format!("{:x}", self.shared.identity.cluster_id);
+        let local = etcd_line::version();
         let reason = if major_minor(server) < major_minor(MIN_CLUSTER_VERSION) {
             Some(format!(
-                "remote version is too low: remote[{name}]={server}, local={VERSION}"
+                "remote version is too low: remote[{name}]={server}, local={local}"
             ))
-        } else if major_minor(min_cluster) > major_minor(VERSION) {
+        } else if major_minor(min_cluster) > major_minor(local) {
             Some(format!(
-                "local version is too low: remote[{name}]={server}, local={VERSION}"
+                "local version is too low: remote[{name}]={server}, local={local}"
             ))
         } else {
             None
@@ -333,7 +335,10 @@ impl RaftTransport {
                 format!("{:x}", self.shared.identity.member_id),
             ),
             ("local-member-cluster-id", own_cluster.clone()),
-            ("local-member-server-version", VERSION.to_owned()),
+            (
+                "local-member-server-version",
+                etcd_line::version().to_owned(),
+            ),
             (
                 "local-member-server-minimum-cluster-version",
                 MIN_CLUSTER_VERSION.to_owned(),

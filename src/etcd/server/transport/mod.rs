@@ -2,7 +2,7 @@
 //! may mix our members with Google's.
 
 mod client;
-mod codec;
+pub(crate) mod codec;
 mod connect;
 mod handler;
 mod peer;
@@ -35,7 +35,6 @@ use crate::{
         BoxFuture, EtcdError, FollowerStats, Identity, Network, PeerClient, RaftInbox,
         SnapshotSource, Transport,
     },
-    version::{MIN_CLUSTER_VERSION, VERSION},
 };
 pub use client::{LeaseInternalRequest, LeaseInternalResponse};
 use connect::HttpClient;
@@ -43,6 +42,8 @@ use peer::Peer;
 
 /// The response body that signals incompatible versions.
 const INCOMPATIBLE_VERSION: &str = "incompatible version";
+/// The oldest cluster version that this server supports.
+const MIN_CLUSTER_VERSION: &str = "3.0.0";
 /// The response body that signals a different cluster.
 const CLUSTER_ID_MISMATCH: &str = "cluster ID mismatch";
 /// The response to a removed member.
@@ -72,6 +73,7 @@ pub struct PeerNetwork {
     settings: Settings,
     client: HttpClient,
     runtime: Handle,
+    cluster_id: Arc<OnceLock<u64>>,
     started: Arc<OnceLock<Arc<RaftTransport>>>,
     removed: Arc<watch::Sender<bool>>,
 }
@@ -83,6 +85,7 @@ impl PeerNetwork {
         Self {
             client: HttpClient::new(settings.tls.clone(), settings.dial_timeout),
             runtime: Handle::current(),
+            cluster_id: Arc::default(),
             started: Arc::default(),
             removed: Arc::new(watch::Sender::new(false)),
             settings,
@@ -105,6 +108,7 @@ impl PeerNetwork {
 impl Network for PeerNetwork {
     fn peer_client(&self) -> Arc<dyn PeerClient> {
         Arc::new(client::Requests {
+            cluster_id: Arc::clone(&self.cluster_id),
             client: self.client.clone(),
         })
     }
@@ -114,6 +118,7 @@ impl Network for PeerNetwork {
         identity: Identity,
         inbox: Arc<dyn RaftInbox>,
     ) -> Result<Arc<dyn Transport>, EtcdError> {
+        self.cluster_id.get_or_init(|| identity.cluster_id);
         let shared = Shared {
             identity,
             peer_urls: self.settings.peer_urls.join(","),
@@ -164,7 +169,7 @@ impl Shared {
             .method(method)
             .uri(format!("{}{path}", url.trim_end_matches('/')))
             .header("X-Server-From", hex_header(self.identity.member_id))
-            .header("X-Server-Version", VERSION)
+            .header("X-Server-Version", etcd_line::version())
             .header("X-Min-Cluster-Version", MIN_CLUSTER_VERSION)
             .header("X-Etcd-Cluster-ID", hex_header(self.identity.cluster_id))
             .header("X-PeerURLs", &self.peer_urls)
@@ -222,6 +227,8 @@ fn received_failures(from: &str) -> Cell {
         &[("From", from)],
     )
 }
+
+const MAX_REMOTES: usize = 64;
 
 /// Peers and remotes by ID.
 #[derive(Default)]
@@ -300,12 +307,16 @@ impl Transport for RaftTransport {
         if peers.stopped || peers.members.contains_key(&id) || peers.remotes.contains_key(&id) {
             return;
         }
+        // Any request can name a new sender. A real one is added again by its next request.
+        if peers.remotes.len() >= MAX_REMOTES {
+            peers.remotes.clear();
+        }
         peers
             .remotes
             .insert(id, Arc::new(Peer::remote(&self.shared, id, urls.clone())));
         drop(peers);
         crate::info!(
-            "rafthttp/transport.go:287", "added new remote peer",
+            "rafthttp/transport.go:286", "added new remote peer",
             "local-member-id" => self.local(), "remote-peer-id" => format!("{id:x}"), "remote-peer-urls" => urls,
         );
     }

@@ -163,8 +163,13 @@ impl Peer {
 
 impl Drop for Peer {
     fn drop(&mut self) {
+        let id = format!("{:x}", self.target.id);
+        crate::info!("rafthttp/peer.go:330", "stopping remote peer", "remote-peer-id" => id);
         self.cancel.cancel();
-        crate::info!("rafthttp/peer.go:335", "stopped remote peer", "remote-peer-id" => format!("{:x}", self.target.id));
+        crate::info!("rafthttp/pipeline.go:85", "stopped HTTP pipelining with remote peer",
+            "local-member-id" => format!("{:x}", self.target.shared.identity.member_id),
+            "remote-peer-id" => id);
+        crate::info!("rafthttp/peer.go:335", "stopped remote peer", "remote-peer-id" => id);
     }
 }
 

@@ -204,7 +204,7 @@ impl Target {
         let _ = message.encode(&mut head);
         let total = head.len() as u64 + db.len();
         crate::info!(
-            "rafthttp/snapshot_sender.go:78", "sending database snapshot",
+            "rafthttp/snapshot_sender.go:84", "sending database snapshot",
             "snapshot-index" => index, "remote-peer-id" => to, "bytes" => total, "size" => go::humanize::bytes(total),
         );
         let labels = [("To", to.as_str())];
@@ -246,7 +246,7 @@ impl Target {
                 self.status.activate();
                 self.shared.inbox.report_snapshot(self.id, true);
                 crate::info!(
-                    "rafthttp/snapshot_sender.go:131", "sent database snapshot",
+                    "rafthttp/snapshot_sender.go:133", "sent database snapshot",
                     "snapshot-index" => index, "remote-peer-id" => to, "bytes" => total, "size" => go::humanize::bytes(total),
                 );
                 super::sent_bytes(self.id).add(total);

@@ -31,7 +31,8 @@ async fn probe(target: Target) {
         &[("To", &to)],
     );
     let mut smoothed = Duration::ZERO;
-    let mut told: Option<Instant> = None;
+    // A new peer gets time to start before it is reported.
+    let mut told = Some(Instant::now());
     loop {
         let started = Instant::now();
         match ask(&target).await {

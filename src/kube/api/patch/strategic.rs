@@ -3,6 +3,8 @@
 //!
 //! Source: apimachinery `util/strategicpatch` (0.37).
 
+use std::collections::HashMap;
+
 use serde_json::{Map, Value};
 
 use super::PatchError;
@@ -48,7 +50,8 @@ pub(super) fn merge(
             if let (Some(Value::Array(items)), Value::Array(gone)) =
                 (original.get_mut(field), value)
             {
-                items.retain(|item| !gone.contains(item));
+                let gone = positions(gone, "");
+                items.retain(|item| !gone.contains_key(item));
             }
         } else if value.is_null() {
             original.remove(key);
@@ -75,8 +78,11 @@ fn retain(original: &mut Fields, patch: &Fields) -> Result<(), PatchError> {
     let Some(kept) = patch.get(RETAIN) else {
         return Ok(());
     };
-    let kept = kept.as_array().map(Vec::as_slice);
-    let keeps = |key: &String| kept.is_some_and(|kept| kept.iter().any(|k| k == key));
+    let kept = kept.as_array().map(|kept| positions(kept, ""));
+    let keeps = |key: &String| {
+        kept.as_ref()
+            .is_some_and(|kept| kept.contains_key(&Value::from(key.as_str())))
+    };
     let brought = patch
         .iter()
         .filter(|(key, value)| !value.is_null() && !key.starts_with('$'));
@@ -149,8 +155,9 @@ fn list(
         None => Ok(items.to_vec()),
         Some(rule) if rule.merge_key.is_empty() => {
             let mut merged = before.clone();
+            let mut seen = positions(&before, "");
             for item in items {
-                if !merged.contains(item) {
+                if seen.insert(item, 0).is_none() {
                     merged.push(item.clone());
                 }
             }
@@ -176,14 +183,13 @@ fn objects(
         let why = format!("list element types are not identical: {lists}");
         return Err(PatchError::Unmergeable(why));
     }
-    let (mut wanted, mut replace) = (Vec::new(), false);
+    let (mut wanted, mut gone, mut replace) = (Vec::new(), Vec::new(), false);
     for item in items {
         match item.get(DIRECTIVE) {
             None => wanted.push(item.clone()),
             Some(Value::String(word)) if word == "replace" => replace = true,
             Some(Value::String(word)) if word == "delete" => {
-                let gone = value_of(item, key)?;
-                before.retain(|other| other.get(key) != Some(gone));
+                gone.push(value_of(item, key)?.clone());
             }
             Some(Value::String(word)) if word == "merge" => {
                 let why = "merging lists cannot yet be specified in the patch";
@@ -195,13 +201,13 @@ fn objects(
     if replace {
         return Ok(wanted);
     }
-    let mut merged = before.clone();
+    let gone = positions(&gone, "");
+    before.retain(|item| !gone.contains_key(identity(item, key)));
+    let (mut merged, mut places) = (before.clone(), positions(&before, key));
     for item in &wanted {
         let value = value_of(item, key)?;
-        let same = merged
-            .iter_mut()
-            .find(|other| other.get(key) == Some(value));
-        match (same, item) {
+        let place = *places.entry(value).or_insert(merged.len());
+        match (merged.get_mut(place), item) {
             (Some(slot), Value::Object(fields)) => {
                 let Value::Object(old) = slot.take() else {
                     continue;
@@ -283,10 +289,9 @@ fn identity<'a>(item: &'a Value, key: &str) -> &'a Value {
 /// Sorts a merged list. Items in `order` follow it, the others keep the server's order, and the two
 /// are interleaved by their positions on the server.
 fn arrange(merged: Vec<Value>, order: &[Value], server: &[Value], key: &str) -> Vec<Value> {
-    let place = |list: &[Value], item: &Value| {
-        list.iter()
-            .position(|other| identity(other, key) == identity(item, key))
-    };
+    let (order, server) = (&positions(order, key), &positions(server, key));
+    let place =
+        |list: &HashMap<&Value, usize>, item: &Value| list.get(identity(item, key)).copied();
     let (mut listed, mut rest): (Vec<Value>, Vec<Value>) = merged
         .into_iter()
         .partition(|item| place(order, item).is_some());
@@ -310,4 +315,10 @@ fn arrange(merged: Vec<Value>, order: &[Value], server: &[Value], key: &str) -> 
             listed.next()
         });
     }
+}
+
+/// Where each merge key value first occurs.
+fn positions<'a>(list: &'a [Value], key: &str) -> HashMap<&'a Value, usize> {
+    let items = list.iter().enumerate().rev();
+    items.map(|(at, item)| (identity(item, key), at)).collect()
 }

@@ -1,11 +1,13 @@
 //! Describing a kind: start with `of` or [`Resource::custom`], then add what is special.
 
 use std::any::TypeId;
+use std::sync::Arc;
 
 use serde_json::Value;
 
 use super::{Conversion, Resource, Subresource, split_api_version};
 use crate::schema::Schema;
+use crate::strategy::Strategy;
 use crate::table::{AGE, Cells, Column, Printer};
 use crate::validate::{NameFormat, Rules};
 
@@ -115,13 +117,52 @@ impl Resource {
 
     /// Sets the validation rules. Metadata is validated for every kind.
     pub(super) fn rules(mut self, rules: Rules) -> Resource {
-        self.rules = rules;
+        self.validation.rules = rules;
+        self
+    }
+
+    /// Sets the rules for updates through subresources other than `scale`.
+    pub(super) fn subresource_rules(mut self, name: &'static str, rules: Rules) -> Resource {
+        self.validation.subresources.push((name, rules));
+        self
+    }
+
+    /// Sets the rules for updates through `status`.
+    pub(super) fn status_rules(self, rules: Rules) -> Resource {
+        self.subresource_rules("status", rules)
+    }
+
+    /// Sets what finds the things in a valid object that deserve a warning.
+    pub(super) fn warn(mut self, rules: Rules) -> Resource {
+        self.validation.warnings = rules;
+        self
+    }
+
+    /// Allows finalizers without a domain, as Kubernetes does for a few kinds.
+    pub(super) fn any_finalizers(mut self) -> Resource {
+        self.validation.any_finalizers = true;
+        self
+    }
+
+    /// Sets what the server changes in an object before it validates it.
+    pub(super) fn strategy(mut self, strategy: Strategy) -> Resource {
+        self.strategy = strategy;
+        self
+    }
+
+    pub(super) fn created_by_put(mut self) -> Resource {
+        self.create_on_update = true;
+        self
+    }
+
+    pub(super) fn conditional_updates(mut self) -> Resource {
+        self.needs_resource_version = true;
         self
     }
 
     /// Sets the format of object names, if it isn't a DNS subdomain.
     pub(super) fn name_format(mut self, format: NameFormat) -> Resource {
-        self.name_format = format;
+        self.validation.name_format = format;
         self
     }
 
@@ -129,10 +170,12 @@ impl Resource {
     /// see the stored version.
     pub(super) fn converted(
         mut self,
+        stored: &Arc<Resource>,
         from_storage: fn(&Value) -> Value,
         to_storage: fn(&Value) -> Value,
     ) -> Resource {
         self.conversion = Some(Conversion {
+            stored: Arc::clone(stored),
             from_storage,
             to_storage,
         });

@@ -10,9 +10,9 @@ use k8s_openapi::api;
 
 use super::builder::of;
 use super::{Resource, Subresource};
-use crate::table::{self, AGE, Column, NAME, integer, rows, string, wide, workload};
-use crate::validate::{self, dns_1035_label, dns_label, path_segment};
-use crate::{autoscaling, defaults, events};
+use crate::table::{self, AGE, Column, NAME, boolean, integer, rows, string, wide, workload};
+use crate::validate::{self, dns_label, path_segment, status, warnings};
+use crate::{autoscaling, defaults, events, strategy};
 
 /// Defines a static for each kind, and the list of them all.
 macro_rules! kinds {
@@ -34,19 +34,23 @@ kinds! {
     CONFIG_MAPS = of::<api::core::v1::ConfigMap>()
         .short(&["cm"])
         .rules(validate::config::config_map)
-        .table(rows::config_map, &[integer("Data"), AGE]);
+        .table(rows::config_map, &[string("Data"), AGE]);
     ENDPOINTS = of::<api::core::v1::Endpoints>()
         .short(&["ep"])
         .stored_at("services/endpoints")
-        .defaults(defaults::endpoints)
         .rules(validate::endpoints::endpoints)
+        .created_by_put()
+        .warn(warnings::endpoints)
         .table(rows::endpoints, &[string("Endpoints"), AGE]);
     EVENTS = event(of::<api::core::v1::Event>())
-        .rules(|event| validate::event::event(event, false));
+        .rules(|event| validate::event::event(event, false))
+        .name_format(path_segment)
+        .any_finalizers();
     LIMIT_RANGES = of::<api::core::v1::LimitRange>()
         .short(&["limits"])
         .defaults(defaults::limit_range)
-        .rules(validate::quota::limit_range);
+        .rules(validate::quota::limit_range)
+        .created_by_put();
     NAMESPACES = of::<api::core::v1::Namespace>()
         .short(&["ns"])
         .without_verb("deletecollection")
@@ -54,6 +58,10 @@ kinds! {
         .selectable(&["status.phase"])
         .name_format(dns_label)
         .defaults(defaults::namespace)
+        .strategy(strategy::namespace)
+        .rules(validate::namespace::namespace)
+        .status_rules(status::namespace)
+        .subresource_rules("finalize", validate::namespace::finalize)
         .columns(&[string("Status").at(".status.phase"), AGE]);
     NODES = of::<api::core::v1::Node>()
         .short(&["no"])
@@ -63,6 +71,8 @@ kinds! {
         .selectable(&["spec.unschedulable"])
         .defaults(defaults::node)
         .rules(validate::node::node)
+        .status_rules(validate::node::update)
+        .warn(warnings::node)
         .table(rows::node, &[
             string("Status"), string("Roles"), AGE, string("Version"), wide("Internal-IP"),
             wide("External-IP"), wide("OS-Image"), wide("Kernel-Version"),
@@ -71,19 +81,22 @@ kinds! {
     PERSISTENT_VOLUME_CLAIMS = of::<api::core::v1::PersistentVolumeClaim>()
         .short(&["pvc"])
         .subresources(&[STATUS])
-        .defaults(defaults::claim)
         .rules(validate::claim::claim)
-        .table(rows::claim, &[
+        .strategy(strategy::claim)
+        .status_rules(status::claim)
+        .warn(warnings::claim)
+        .table(table::storage::claim, &[
             string("Status"), string("Volume"), string("Capacity"), string("Access Modes"),
             string("StorageClass"), string("VolumeAttributesClass"), AGE, wide("VolumeMode"),
         ]);
     PERSISTENT_VOLUMES = of::<api::core::v1::PersistentVolume>()
         .short(&["pv"])
         .subresources(&[STATUS])
-        .initial_status()
         .defaults(defaults::persistent_volume)
         .rules(validate::persistent_volume::volume)
-        .table(rows::volume, &[
+        .strategy(strategy::persistent_volume)
+        .warn(warnings::persistent_volume)
+        .table(table::storage::volume, &[
             string("Capacity"), string("Access Modes"), string("Reclaim Policy"), string("Status"),
             string("Claim"), string("StorageClass"), string("VolumeAttributesClass"),
             string("Reason"), AGE, wide("VolumeMode"),
@@ -110,14 +123,21 @@ kinds! {
         ])
         .defaults(defaults::pod)
         .rules(validate::pod::pod)
+        .generation()
+        .strategy(strategy::pod::pod)
+        .status_rules(validate::pod_status::status)
+        .subresource_rules("ephemeralcontainers", validate::pod_update::ephemeral_containers)
+        .subresource_rules("resize", validate::pod_update::resize)
+        .warn(warnings::pod)
         .table(table::pod::cells, &[
             string("Ready"), string("Status"), string("Restarts"), AGE, wide("IP"), wide("Node"),
             wide("Nominated Node"), wide("Readiness Gates"),
         ])
         .row_conditions(table::pod::row_conditions);
     POD_TEMPLATES = of::<api::core::v1::PodTemplate>()
-        .defaults(defaults::pod_template)
         .rules(validate::workload::pod_template)
+        .generation()
+        .warn(warnings::pod_template)
         .table(workload::template, &[string("Containers"), string("Images"), string("Pod Labels")]);
     REPLICATION_CONTROLLERS = replica_set(of::<api::core::v1::ReplicationController>())
         .short(&["rc"])
@@ -128,34 +148,89 @@ kinds! {
         .short(&["quota"])
         .subresources(&[STATUS])
         .rules(validate::quota::quota)
+        .status_rules(validate::quota::status)
+        .warn(warnings::quota)
         .table(rows::quota, &[string("Request"), string("Limit"), AGE]);
     SECRETS = of::<api::core::v1::Secret>()
         .selectable(&["type"])
         .defaults(defaults::secret)
         .rules(validate::config::secret)
-        .table(rows::secret, &[string("Type"), integer("Data"), AGE]);
+        .warn(warnings::secret)
+        .table(rows::secret, &[string("Type"), string("Data"), AGE]);
     SERVICE_ACCOUNTS = of::<api::core::v1::ServiceAccount>()
         .short(&["sa"])
         .subresources(&[
             Subresource::new("token", CREATE).body("authentication.k8s.io", "TokenRequest"),
         ])
-        .table(rows::service_account, &[integer("Secrets"), AGE]);
+        .defaults(defaults::service_account)
+        .warn(warnings::service_account)
+        .columns(&[AGE]);
     SERVICES = of::<api::core::v1::Service>()
         .short(&["svc"])
         .category("all")
         .stored_at("services/specs")
         .subresources(&[PROXY.body("", "ServiceProxyOptions"), STATUS])
         .selectable(&["spec.clusterIP", "spec.type"])
-        .name_format(dns_1035_label)
+        .name_format(dns_label)
         .defaults(defaults::service)
         .rules(validate::service::service)
+        .created_by_put()
+        .strategy(strategy::service)
+        .status_rules(status::service)
+        .warn(warnings::service)
         .table(rows::service, &[
             string("Type"), string("Cluster-IP"), string("External-IP"), string("Port(s)"), AGE,
             SELECTOR,
         ]);
 
+    CONTROLLER_REVISIONS = of::<api::apps::v1::ControllerRevision>()
+        .rules(validate::workload::revision)
+        .table(workload::revision, &[string("Controller"), string("Revision"), AGE]);
+    DAEMON_SETS = of::<api::apps::v1::DaemonSet>()
+        .short(&["ds"])
+        .category("all")
+        .subresources(&[STATUS])
+        .generation()
+        .defaults(defaults::daemon_set)
+        .rules(validate::workload::daemon_set)
+        .strategy(strategy::daemon_set)
+        .status_rules(status::daemon_set)
+        .warn(warnings::daemon_set)
+        .table(workload::daemon_set, &[
+            integer("Desired"), integer("Current"), integer("Ready"), integer("Up-to-date"),
+            integer("Available"), string("Node Selector"), AGE, CONTAINERS, IMAGES, SELECTOR,
+        ]);
+    DEPLOYMENTS = of::<api::apps::v1::Deployment>()
+        .short(&["deploy"])
+        .category("all")
+        .subresources(&[SCALE, STATUS])
+        .generation()
+        .defaults(defaults::deployment)
+        .rules(validate::workload::deployment)
+        .strategy(strategy::deployment)
+        .status_rules(status::deployment)
+        .warn(warnings::workload)
+        .table(workload::deployment, &[
+            string("Ready"), string("Up-to-date"), string("Available"), AGE, CONTAINERS, IMAGES,
+            SELECTOR,
+        ]);
+    REPLICA_SETS = replica_set(of::<api::apps::v1::ReplicaSet>())
+        .short(&["rs"])
+        .rules(validate::workload::replica_set);
+    STATEFUL_SETS = of::<api::apps::v1::StatefulSet>()
+        .short(&["sts"])
+        .category("all")
+        .subresources(&[SCALE, STATUS])
+        .generation()
+        .name_format(dns_label)
+        .defaults(defaults::stateful_set)
+        .rules(validate::workload::stateful_set)
+        .status_rules(status::stateful_set)
+        .warn(warnings::stateful_set)
+        .table(workload::stateful_set, &[string("Ready"), AGE, CONTAINERS, IMAGES]);
+
     EVENTS_V1 = event(of::<api::events::v1::Event>())
-        .converted(events::to_events_v1, events::to_core)
+        .converted(&EVENTS, events::to_events_v1, events::to_core)
         .rules(|event| validate::event::event(event, true));
 
     SELF_SUBJECT_REVIEWS = of::<api::authentication::v1::SelfSubjectReview>().not_stored(CREATE);
@@ -173,17 +248,17 @@ kinds! {
         autoscaler(of::<api::autoscaling::v2::HorizontalPodAutoscaler>(), table::scaler::cells);
     HORIZONTAL_POD_AUTOSCALERS_V1 =
         autoscaler(of::<api::autoscaling::v1::HorizontalPodAutoscaler>(), table::scaler::cells_v1)
-            .converted(autoscaling::to_v1, autoscaling::to_v2);
+            .converted(&HORIZONTAL_POD_AUTOSCALERS, autoscaling::to_v1, autoscaling::to_v2);
 
     CRON_JOBS = of::<api::batch::v1::CronJob>()
         .short(&["cj"])
         .category("all")
         .subresources(&[STATUS])
         .generation()
-        .defaults(defaults::cron_job)
         .rules(validate::job::cron_job)
+        .warn(warnings::cron_job)
         .table(workload::cron_job, &[
-            string("Schedule"), string("Timezone"), string("Suspend"), integer("Active"),
+            string("Schedule"), string("Timezone"), boolean("Suspend"), integer("Active"),
             string("Last Schedule"), AGE, CONTAINERS, IMAGES, SELECTOR,
         ]);
     JOBS = of::<api::batch::v1::Job>()
@@ -193,6 +268,9 @@ kinds! {
         .selectable(&["status.successful"])
         .defaults(defaults::job)
         .rules(validate::job::job)
+        .strategy(strategy::job)
+        .status_rules(validate::job_status::status)
+        .warn(warnings::job)
         .table(workload::job, &[
             string("Status"), string("Completions"), string("Duration"), AGE, CONTAINERS, IMAGES,
             SELECTOR,
@@ -204,6 +282,9 @@ kinds! {
         .selectable(&["spec.signerName"])
         .name_format(path_segment)
         .rules(validate::signing::request)
+        .strategy(strategy::signing_request)
+        .status_rules(validate::signing::status)
+        .subresource_rules("approval", validate::signing::approval)
         .table(rows::csr, &[
             AGE, string("SignerName"), string("Requestor"), string("RequestedDuration"),
             string("Condition"),
@@ -211,7 +292,6 @@ kinds! {
 
     INGRESS_CLASSES = of::<api::networking::v1::IngressClass>()
         .generation()
-        .defaults(defaults::ingress_class)
         .rules(validate::ingress::class)
         .table(rows::ingress_class, &[string("Controller"), string("Parameters"), AGE]);
     INGRESSES = of::<api::networking::v1::Ingress>()
@@ -219,8 +299,9 @@ kinds! {
         .stored_at("ingress")
         .subresources(&[STATUS])
         .generation()
-        .defaults(defaults::ingress)
         .rules(validate::ingress::ingress)
+        .status_rules(status::ingress)
+        .warn(warnings::ingress)
         .table(rows::ingress, &[
             string("Class"), string("Hosts"), string("Address"), string("Ports"), AGE,
         ]);
@@ -229,6 +310,7 @@ kinds! {
         .generation()
         .defaults(defaults::network_policy)
         .rules(validate::network_policy::policy)
+        .warn(warnings::network_policy)
         .table(rows::network_policy, &[string("Pod-Selector"), AGE]);
 
     POD_DISRUPTION_BUDGETS = of::<api::policy::v1::PodDisruptionBudget>()
@@ -236,6 +318,10 @@ kinds! {
         .subresources(&[STATUS])
         .generation()
         .rules(validate::budget::budget)
+        .conditional_updates()
+        .name_format(path_segment)
+        .any_finalizers()
+        .status_rules(status::budget)
         .table(rows::budget, &[
             string("Min Available"), string("Max Unavailable"), integer("Allowed Disruptions"), AGE,
         ]);
@@ -244,110 +330,119 @@ kinds! {
         .rules(|binding| validate::rbac::binding(binding, false));
     CLUSTER_ROLES = of::<api::rbac::v1::ClusterRole>()
         .name_format(path_segment)
-        .rules(|role| validate::rbac::role(role, false));
+        .rules(|role| validate::rbac::role(role, false))
+        .created_by_put();
     ROLE_BINDINGS = role_binding(of::<api::rbac::v1::RoleBinding>())
         .rules(|binding| validate::rbac::binding(binding, true));
     ROLES = of::<api::rbac::v1::Role>()
         .name_format(path_segment)
-        .rules(|role| validate::rbac::role(role, true));
+        .rules(|role| validate::rbac::role(role, true))
+        .created_by_put();
 
     CSI_DRIVERS = of::<api::storage::v1::CSIDriver>()
-        .defaults(defaults::driver)
-        .rules(validate::storage::driver);
-    CSI_NODES = of::<api::storage::v1::CSINode>().rules(validate::storage::node);
+        .rules(validate::storage::driver)
+        .conditional_updates()
+        .strategy(|new, write| strategy::count_changes(new, write, "spec"))
+        .warn(warnings::driver)
+        .table(table::storage::driver, &[
+            boolean("AttachRequired"), boolean("PodInfoOnMount"), boolean("StorageCapacity"),
+            string("TokenRequests"), boolean("RequiresRepublish"), string("Modes"), AGE,
+        ]);
+    CSI_NODES = of::<api::storage::v1::CSINode>()
+        .subresources(&[STATUS])
+        .strategy(strategy::status_only)
+        .rules(validate::storage::node)
+        .conditional_updates()
+        .table(table::storage::node, &[integer("Drivers"), AGE]);
     CSI_STORAGE_CAPACITIES = of::<api::storage::v1::CSIStorageCapacity>()
-        .rules(validate::storage::capacity);
+        .rules(validate::storage::capacity)
+        .conditional_updates()
+        .warn(warnings::capacity);
     STORAGE_CLASSES = of::<api::storage::v1::StorageClass>()
         .short(&["sc"])
-        .defaults(defaults::storage_class)
         .rules(validate::storage::class)
-        .table(rows::storage_class, &[
+        .warn(warnings::storage_class)
+        .table(table::storage::class, &[
             string("Provisioner"), string("ReclaimPolicy"), string("VolumeBindingMode"),
             string("AllowVolumeExpansion"), AGE,
         ]);
     VOLUME_ATTACHMENTS = of::<api::storage::v1::VolumeAttachment>()
         .subresources(&[STATUS])
-        .rules(validate::storage::attachment);
+        .rules(validate::storage::attachment)
+        .conditional_updates()
+        .strategy(strategy::status_only)
+        .status_rules(status::attachment)
+        .table(table::storage::attachment, &[
+            string("Attacher"), string("PV"), string("Node"), boolean("Attached"), AGE,
+        ]);
+    VOLUME_ATTRIBUTES_CLASSES = of::<api::storage::v1::VolumeAttributesClass>()
+        .short(&["vac"])
+        .rules(validate::storage::attributes_class)
+        .columns(&[string("DriverName").at(".driverName"), AGE]);
 
     MUTATING_WEBHOOK_CONFIGURATIONS =
-        webhooks(of::<api::admissionregistration::v1::MutatingWebhookConfiguration>())
-            .defaults(|object| defaults::webhooks(object, true));
+        webhooks(of::<api::admissionregistration::v1::MutatingWebhookConfiguration>());
     VALIDATING_WEBHOOK_CONFIGURATIONS =
-        webhooks(of::<api::admissionregistration::v1::ValidatingWebhookConfiguration>())
-            .defaults(|object| defaults::webhooks(object, false));
-
-    CONTROLLER_REVISIONS = of::<api::apps::v1::ControllerRevision>()
-        .table(workload::revision, &[string("Controller"), integer("Revision"), AGE]);
-    DAEMON_SETS = of::<api::apps::v1::DaemonSet>()
-        .short(&["ds"])
-        .category("all")
-        .subresources(&[STATUS])
-        .generation()
-        .defaults(defaults::daemon_set)
-        .rules(validate::workload::daemon_set)
-        .table(workload::daemon_set, &[
-            integer("Desired"), integer("Current"), integer("Ready"), integer("Up-to-date"),
-            integer("Available"), string("Node Selector"), AGE, CONTAINERS, IMAGES, SELECTOR,
-        ]);
-    DEPLOYMENTS = of::<api::apps::v1::Deployment>()
-        .short(&["deploy"])
-        .category("all")
-        .subresources(&[SCALE, STATUS])
-        .generation()
-        .defaults(defaults::deployment)
-        .rules(validate::workload::deployment)
-        .table(workload::deployment, &[
-            string("Ready"), integer("Up-to-date"), integer("Available"), AGE, CONTAINERS, IMAGES,
-            SELECTOR,
-        ]);
-    REPLICA_SETS = replica_set(of::<api::apps::v1::ReplicaSet>())
-        .short(&["rs"])
-        .defaults(defaults::replica_set)
-        .rules(validate::workload::replica_set);
-    STATEFUL_SETS = of::<api::apps::v1::StatefulSet>()
-        .short(&["sts"])
-        .category("all")
-        .subresources(&[SCALE, STATUS])
-        .generation()
-        .name_format(dns_label)
-        .defaults(defaults::stateful_set)
-        .rules(validate::workload::stateful_set)
-        .table(workload::stateful_set, &[string("Ready"), AGE, CONTAINERS, IMAGES]);
+        webhooks(of::<api::admissionregistration::v1::ValidatingWebhookConfiguration>());
 
     PRIORITY_CLASSES = of::<api::scheduling::v1::PriorityClass>()
         .short(&["pc"])
-        .generation()
-        .defaults(defaults::priority_class)
         .rules(validate::class::priority)
+        .strategy(strategy::priority_class)
         .table(rows::priority_class, &[
-            string("Value"), string("Global-Default"), AGE, string("PreemptionPolicy"),
+            integer("Value"), boolean("Global-Default"), AGE, string("PreemptionPolicy"),
         ]);
-
-    RUNTIME_CLASSES = of::<api::node::v1::RuntimeClass>()
-        .rules(validate::class::runtime)
-        .columns(&[string("Handler").at(".handler"), AGE]);
 
     LEASES = of::<api::coordination::v1::Lease>()
         .rules(validate::event::lease)
+        .created_by_put()
+        .conditional_updates()
+        .any_finalizers()
         .table(rows::lease, &[string("Holder"), AGE]);
+
+    RUNTIME_CLASSES = of::<api::node::v1::RuntimeClass>()
+        .rules(validate::class::runtime)
+        .created_by_put()
+        .conditional_updates()
+        .any_finalizers()
+        .warn(warnings::runtime_class)
+        .columns(&[string("Handler").at(".handler"), AGE]);
 
     ENDPOINT_SLICES = of::<api::discovery::v1::EndpointSlice>()
         .generation()
         .defaults(defaults::endpoint_slice)
         .rules(validate::endpoints::slice)
+        .strategy(|new, write| strategy::count_changes(new, write, "metadata.labels"))
+        .warn(warnings::endpoint_slice)
         .table(rows::slice, &[string("AddressType"), string("Ports"), string("Endpoints"), AGE]);
 
     FLOW_SCHEMAS = of::<api::flowcontrol::v1::FlowSchema>()
         .subresources(&[STATUS])
         .generation()
-        .defaults(defaults::flow_schema)
-        .rules(validate::flow::schema);
+        .rules(validate::flow::schema)
+        .strategy(strategy::status_only)
+        .status_rules(status::flow)
+        .table(table::flow::schema, &[
+            string("PriorityLevel"), string("MatchingPrecedence"), string("DistinguisherMethod"),
+            AGE, string("MissingPL"),
+        ]);
     PRIORITY_LEVEL_CONFIGURATIONS = of::<api::flowcontrol::v1::PriorityLevelConfiguration>()
         .subresources(&[STATUS])
         .generation()
-        .defaults(defaults::level)
-        .rules(validate::flow::level);
+        .rules(validate::flow::level)
+        .strategy(strategy::status_only)
+        .status_rules(status::flow)
+        .table(table::flow::level, &[
+            string("Type"), string("NominalConcurrencyShares"), string("Queues"),
+            string("HandSize"), string("QueueLengthLimit"), AGE,
+        ]);
 }
+
+/// The body of the `scale` subresource. It is in no registry, because it has no path of its own.
+pub static SCALES: LazyLock<Resource> = LazyLock::new(|| {
+    let columns = [integer("Desired"), integer("Available"), AGE];
+    of::<api::autoscaling::v1::Scale>().table(workload::scale, &columns)
+});
 
 // What several kinds have in common.
 
@@ -364,19 +459,14 @@ const IMAGES: Column = wide("Images");
 const SELECTOR: Column = wide("Selector");
 
 fn event(kind: Resource) -> Resource {
-    let fields = [
-        "involvedObject.kind",
-        "involvedObject.namespace",
-        "involvedObject.name",
-        "involvedObject.uid",
-        "involvedObject.apiVersion",
-        "involvedObject.resourceVersion",
-        "involvedObject.fieldPath",
-        "reason",
-        "reportingComponent",
-        "source",
-        "type",
-    ];
+    let (target, sources): (_, &[_]) = match kind.group.as_str() {
+        "" => ("involvedObject", &["reportingComponent", "source"]),
+        _ => ("regarding", &["reportingController"]),
+    };
+    let mut kind = kind.selectable(&[sources, &["reason", "type"]].concat());
+    for field in "apiVersion fieldPath kind name namespace resourceVersion uid".split(' ') {
+        kind.selectable_fields.push(format!("{target}.{field}"));
+    }
     let columns = [
         string("Last Seen"),
         string("Type"),
@@ -391,7 +481,7 @@ fn event(kind: Resource) -> Resource {
     ];
     kind.short(&["ev"])
         .expiring()
-        .selectable(&fields)
+        .created_by_put()
         .table(rows::event, &columns)
 }
 
@@ -409,6 +499,8 @@ fn replica_set(kind: Resource) -> Resource {
         .subresources(&[SCALE, STATUS])
         .generation()
         .selectable(&["status.replicas"])
+        .status_rules(status::replica_set)
+        .warn(warnings::workload)
         .table(workload::replica_set, &columns)
 }
 
@@ -427,6 +519,7 @@ fn autoscaler(kind: Resource, cells: table::Cells) -> Resource {
         .generation()
         .defaults(autoscaling::defaults)
         .rules(validate::autoscaler::autoscaler)
+        .status_rules(status::autoscaler)
         .table(cells, &columns)
 }
 
@@ -440,6 +533,7 @@ fn role_binding(kind: Resource) -> Resource {
     ];
     kind.name_format(path_segment)
         .defaults(defaults::binding)
+        .created_by_put()
         .table(rows::binding, &columns)
 }
 
@@ -447,5 +541,7 @@ fn webhooks(kind: Resource) -> Resource {
     kind.category("api-extensions")
         .generation()
         .rules(validate::webhook::configuration)
+        .conditional_updates()
+        .any_finalizers()
         .table(rows::webhooks, &[integer("Webhooks"), AGE])
 }

@@ -49,7 +49,7 @@ pub fn aggregated_group(registry: &Registry, group: &str, versions: &[&str]) -> 
         let resources: Vec<Value> = resources.map(aggregated_resource).collect();
         json!({"version": version, "freshness": "Current", "resources": resources})
     };
-    let mut metadata = json!({"creationTimestamp": null});
+    let mut metadata = json!({});
     if !group.is_empty() {
         metadata["name"] = json!(group);
     }
@@ -59,6 +59,9 @@ pub fn aggregated_group(registry: &Registry, group: &str, versions: &[&str]) -> 
 fn aggregated_resource(r: &Resource) -> Value {
     let response = |body: Option<[&str; 3]>| {
         let [group, version, kind] = body.unwrap_or([&r.group, &r.version, &r.kind]);
+        // Built-in kinds leave out their own group and version.
+        let implied = r.is_builtin() && group == r.group && version == r.version;
+        let [group, version] = if implied { ["", ""] } else { [group, version] };
         json!({"group": group, "version": version, "kind": kind})
     };
     let mut entry = json!({"resource": r.plural, "responseKind": response(None),

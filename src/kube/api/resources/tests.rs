@@ -195,7 +195,7 @@ fn one_entry_makes_a_builtin_kind() {
     let mut object = json!({"metadata": {"name": "a"}, "spec": {"policy": "p"}});
     assert_eq!(kind.decode(&mut object).unwrap(), ["spec.policy"]);
     assert_eq!(
-        kind.validate(&object, None)[0].to_string(),
+        kind.validate(&object, None, "")[0].to_string(),
         "spec.policyName: Required value"
     );
     object["spec"]["policyName"] = json!("p");

@@ -5,52 +5,98 @@
 pub struct ListRule {
     /// The key of strategic merge patches; empty for sets of plain values.
     pub merge_key: &'static str,
-    /// The keys of server-side apply; empty for sets of plain values.
-    pub apply_keys: &'static [&'static str],
     /// Whether maps in the patch carry `$retainKeys`.
     pub retain_keys: bool,
 }
 
-/// The merge rule of a list field; `None` if the list is replaced as a whole. Source:
-/// `patchMergeKey`, `patchStrategy` and `listMapKey` tags of Kubernetes 1.32.
+/// How strategic merge patches treat a list field; `None` if they replace it. Source: the
+/// `patchMergeKey` and `patchStrategy` tags of Kubernetes 1.37.
 pub fn list_rule(definition: &str, field: &str) -> Option<ListRule> {
-    let short = definition.rsplit('.').next().unwrap_or(definition);
-    let rule = |merge_key, apply_keys| {
-        Some(ListRule {
-            merge_key,
-            apply_keys,
-            retain_keys: field == "volumes" || field == "resourceClaims",
-        })
-    };
-    match (short, field) {
+    let merge_key = match (short(definition), field) {
         ("PodSpec", "containers" | "initContainers" | "ephemeralContainers")
         | ("PodSpec", "imagePullSecrets" | "volumes" | "schedulingGates" | "resourceClaims")
+        | ("PodStatus", "resourceClaimStatuses")
         | ("Container" | "EphemeralContainer", "env")
+        | ("ContainerStatus", "allocatedResourcesStatus")
         | ("ServiceAccount", "secrets")
         | ("CSINodeSpec", "drivers")
-        | ("MutatingWebhookConfiguration" | "ValidatingWebhookConfiguration", "webhooks") => {
-            rule("name", &["name"])
-        }
-        ("PodSpec", "hostAliases") => rule("ip", &["ip"]),
-        ("PodSpec", "topologySpreadConstraints") => {
-            rule("topologyKey", &["topologyKey", "whenUnsatisfiable"])
-        }
-        ("Container" | "EphemeralContainer", "ports") => {
-            rule("containerPort", &["containerPort", "protocol"])
-        }
-        ("Container" | "EphemeralContainer", "volumeMounts") => rule("mountPath", &["mountPath"]),
-        ("Container" | "EphemeralContainer", "volumeDevices") => {
-            rule("devicePath", &["devicePath"])
-        }
-        ("ServiceSpec", "ports") => rule("port", &["port", "protocol"]),
-        ("PodStatus", "podIPs" | "hostIPs") => rule("ip", &["ip"]),
-        ("NodeStatus", "addresses") => rule("type", &["type"]),
-        ("NodeSpec", "podCIDRs") | ("ObjectMeta", "finalizers") => rule("", &[]),
-        ("ObjectMeta", "ownerReferences") => rule("uid", &["uid"]),
-        ("MutatingWebhook" | "ValidatingWebhook", "matchConditions") => rule("name", &["name"]),
-        (_, "conditions") if short.ends_with("Status") => rule("type", &["type"]),
-        _ => None,
-    }
+        | ("MutatingWebhook" | "ValidatingWebhook", "matchConditions")
+        | ("MutatingWebhookConfiguration" | "ValidatingWebhookConfiguration", "webhooks") => "name",
+        ("PodSpec", "hostAliases") | ("PodStatus", "podIPs" | "hostIPs") => "ip",
+        ("PodSpec", "topologySpreadConstraints") => "topologyKey",
+        ("Container" | "EphemeralContainer", "ports") => "containerPort",
+        ("Container" | "EphemeralContainer" | "ContainerStatus", "volumeMounts") => "mountPath",
+        ("Container" | "EphemeralContainer", "volumeDevices") => "devicePath",
+        ("ServiceSpec", "ports") => "port",
+        ("NodeStatus", "addresses") => "type",
+        ("NodeSpec", "podCIDRs") | ("ObjectMeta", "finalizers") => "",
+        ("ObjectMeta", "ownerReferences") => "uid",
+        ("CertificateSigningRequestStatus", _) => return None,
+        (owner, "conditions") if owner.ends_with("Status") => "type",
+        _ => return None,
+    };
+    Some(ListRule {
+        merge_key,
+        retain_keys: matches!(
+            field,
+            "volumes" | "resourceClaims" | "resourceClaimStatuses"
+        ),
+    })
+}
+
+/// The fields that identify the items of a list in server-side apply: none for a set of plain
+/// values, and `None` if the list is atomic. Source: the `listType` and `listMapKey` tags.
+pub fn apply_keys(definition: &str, field: &str) -> Option<&'static [&'static str]> {
+    const KEYS: &[&[&str]] = &[
+        &["containerPort", "protocol"],
+        &["devicePath"],
+        &["ip"],
+        &["mountPath"],
+        &["name"],
+        &["port", "protocol"],
+        &["topologyKey", "whenUnsatisfiable"],
+        &["type"],
+        &["uid"],
+    ];
+    let first = match (short(definition), field) {
+        ("JobStatus", "conditions") | ("PodStatus", "hostIPs") => return None,
+        ("CertificateSigningRequestStatus", "conditions") => "type",
+        ("ResourceRequirements", "claims") => "name",
+        ("CSIDriverSpec", "volumeLifecycleModes") | ("UncountedTerminatedPods", _) => "",
+        _ => list_rule(definition, field)?.merge_key,
+    };
+    Some(
+        KEYS.iter()
+            .copied()
+            .find(|keys| keys[0] == first)
+            .unwrap_or_default(),
+    )
+}
+
+/// Whether a struct is owned and replaced as a whole in server-side apply.
+pub fn is_atomic(definition: &str) -> bool {
+    const ATOMIC: [&str; 15] = [
+        "ConfigMapKeySelector",
+        "FileKeySelector",
+        "LabelSelector",
+        "LocalObjectReference",
+        "NodeSelector",
+        "ObjectFieldSelector",
+        "ObjectReference",
+        "OwnerReference",
+        "ResourceFieldSelector",
+        "RoleRef",
+        "ScopeSelector",
+        "SecretKeySelector",
+        "SecretReference",
+        "ServiceBackendPort",
+        "TypedLocalObjectReference",
+    ];
+    ATOMIC.contains(&short(definition)) || definition.ends_with(".v1.CrossVersionObjectReference")
+}
+
+fn short(definition: &str) -> &str {
+    definition.rsplit('.').next().unwrap_or(definition)
 }
 
 /// Whether a map field carries `$retainKeys` in strategic merge patches.

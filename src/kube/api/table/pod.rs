@@ -106,7 +106,13 @@ fn summarize(pod: &Value) -> Summary {
 fn running(pod: &Value, sum: &mut Summary) {
     let mut restarts = 0;
     let mut last = None;
-    let mut has_running = false;
+    let (mut has_running, mut failure) = (false, None);
+    for status in list(pod, "status.initContainerStatuses") {
+        if is_restartable_init(pod, text(status, "name")) {
+            restarts += int(status, "restartCount").unwrap_or(0);
+            last = last.max(finished_at(status));
+        }
+    }
     for status in list(pod, "status.containerStatuses").iter().rev() {
         restarts += int(status, "restartCount").unwrap_or(0);
         last = last.max(finished_at(status));
@@ -119,17 +125,21 @@ fn running(pod: &Value, sum: &mut Summary) {
                 "" => signal_or_exit(terminated),
                 reason => reason.to_string(),
             };
+            if int(terminated, "exitCode").unwrap_or(0) != 0 {
+                failure = Some(sum.reason.clone());
+            }
         } else if flag(status, "ready") && at(status, "state.running").is_object() {
             has_running = true;
             sum.ready += 1;
         }
     }
-    if sum.reason == "Completed" && has_running {
-        sum.reason = if condition_true(pod, "Ready") {
-            "Running".to_string()
-        } else {
-            "NotReady".to_string()
-        };
+    if sum.reason == "Completed" {
+        match failure {
+            _ if has_running && condition_true(pod, "Ready") => sum.reason = "Running".to_string(),
+            Some(reason) => sum.reason = reason,
+            None if has_running => sum.reason = "NotReady".to_string(),
+            None => {}
+        }
     }
     sum.restarts = restarts;
     sum.last_restart = last;

@@ -1,4 +1,4 @@
-//! Table rows for all kinds except Pods and autoscalers.
+//! Table cells of the kinds that have no module of their own.
 
 use serde_json::{Value, json};
 
@@ -53,8 +53,8 @@ pub(crate) fn event(object: &Value, now: i64) -> Vec<Value> {
     let message = first_of(&["message", "note"]);
     vec![
         json!(crate::time::age(&last, now)),
-        at(object, "type").clone(),
-        at(object, "reason").clone(),
+        json!(text(object, "type")),
+        json!(text(object, "reason")),
         json!(shown),
         json!(text(target, "fieldPath")),
         json!(source),
@@ -91,6 +91,7 @@ pub(crate) fn node(object: &Value, now: i64) -> Vec<Value> {
         )
         .collect();
     roles.sort_unstable();
+    roles.dedup();
     let address = |kind: &str| {
         list(object, "status.addresses")
             .iter()
@@ -98,9 +99,10 @@ pub(crate) fn node(object: &Value, now: i64) -> Vec<Value> {
             .map_or("", |address| text(address, "address"))
     };
     let unknown = |path: &str| match text(object, path) {
-        "" => json!("<unknown>"),
-        value => json!(value),
+        "" => "<unknown>",
+        value => value,
     };
+    let kernel = unknown("status.nodeInfo.kernelVersion");
     vec![
         json!(status.join(",")),
         or_none(&roles.join(",")),
@@ -108,9 +110,12 @@ pub(crate) fn node(object: &Value, now: i64) -> Vec<Value> {
         json!(text(object, "status.nodeInfo.kubeletVersion")),
         or_none(address("InternalIP")),
         or_none(address("ExternalIP")),
-        unknown("status.nodeInfo.osImage"),
-        unknown("status.nodeInfo.kernelVersion"),
-        unknown("status.nodeInfo.containerRuntimeVersion"),
+        json!(unknown("status.nodeInfo.osImage")),
+        match text(object, "status.nodeInfo.architecture") {
+            "" => json!(kernel),
+            architecture => json!(format!("{kernel} ({architecture})")),
+        },
+        json!(unknown("status.nodeInfo.containerRuntimeVersion")),
     ]
 }
 
@@ -124,13 +129,7 @@ pub(crate) fn service(object: &Value, now: i64) -> Vec<Value> {
     let external = match kind {
         "ExternalName" => text(object, "spec.externalName").to_string(),
         "LoadBalancer" => {
-            let mut ingress: Vec<&str> = list(object, "status.loadBalancer.ingress")
-                .iter()
-                .map(|i| match text(i, "ip") {
-                    "" => text(i, "hostname"),
-                    ip => ip,
-                })
-                .collect();
+            let mut ingress = load_balancer(object);
             ingress.extend(&externals);
             if ingress.is_empty() {
                 "<pending>".to_string()
@@ -178,9 +177,6 @@ fn count(object: &Value, paths: &[&str]) -> Value {
 }
 
 fn limited(items: &[String], limit: usize) -> String {
-    if items.is_empty() {
-        return "<none>".to_string();
-    }
     if items.len() > limit {
         return format!(
             "{} + {} more...",
@@ -192,22 +188,30 @@ fn limited(items: &[String], limit: usize) -> String {
 }
 
 pub(crate) fn endpoints(object: &Value, now: i64) -> Vec<Value> {
-    let mut all = Vec::new();
+    let (mut shown, mut total) = (Vec::new(), 0);
     for subset in list(object, "subsets") {
-        let ports = list(subset, "ports");
-        for address in list(subset, "addresses") {
-            let ip = text(address, "ip");
-            if ports.is_empty() {
-                all.push(ip.to_string());
+        let (addresses, ports) = (list(subset, "addresses"), list(subset, "ports"));
+        for port in if ports.is_empty() {
+            &[Value::Null]
+        } else {
+            ports
+        } {
+            total += addresses.len();
+            for address in addresses.iter().take(3 - shown.len()) {
+                shown.push(match (text(address, "ip"), int(port, "port")) {
+                    (ip, None) => ip.to_owned(),
+                    (ip, Some(port)) if ip.contains(':') => format!("[{ip}]:{port}"),
+                    (ip, Some(port)) => format!("{ip}:{port}"),
+                });
             }
-            all.extend(
-                ports
-                    .iter()
-                    .map(|port| format!("{ip}:{}", int(port, "port").unwrap_or(0))),
-            );
         }
     }
-    vec![json!(limited(&all, 3)), age(object, now)]
+    let cell = match total - shown.len() {
+        _ if list(object, "subsets").is_empty() => "<none>".to_owned(),
+        0 => shown.join(","),
+        more => format!("{} + {more} more...", shown.join(",")),
+    };
+    vec![json!(cell), age(object, now)]
 }
 
 pub(crate) fn slice(object: &Value, now: i64) -> Vec<Value> {
@@ -215,7 +219,7 @@ pub(crate) fn slice(object: &Value, now: i64) -> Vec<Value> {
         .iter()
         .map(|port| match int(port, "port") {
             Some(number) => number.to_string(),
-            None => "*".to_string(),
+            None => port["name"].as_str().unwrap_or("*").to_string(),
         })
         .collect();
     let ports = if ports.is_empty() {
@@ -242,16 +246,19 @@ pub(crate) fn slice(object: &Value, now: i64) -> Vec<Value> {
     ]
 }
 
-fn access_modes(modes: &[Value]) -> String {
-    let short = |mode: &Value| match mode.as_str().unwrap_or("") {
-        "ReadWriteOnce" => "RWO",
-        "ReadOnlyMany" => "ROX",
-        "ReadWriteMany" => "RWX",
-        "ReadWriteOncePod" => "RWOP",
-        _ => "",
+/// The sorted addresses of a Service's or an Ingress's load balancer.
+fn load_balancer(object: &Value) -> Vec<&str> {
+    let address = |entry| match text(entry, "ip") {
+        "" => text(entry, "hostname"),
+        ip => ip,
     };
-    let modes: Vec<&str> = modes.iter().map(short).collect();
-    modes.join(",")
+    let mut all: Vec<&str> = list(object, "status.loadBalancer.ingress")
+        .iter()
+        .map(address)
+        .collect();
+    all.sort_unstable();
+    all.dedup();
+    all
 }
 
 pub(crate) fn binding(object: &Value, now: i64) -> Vec<Value> {
@@ -280,65 +287,6 @@ pub(crate) fn binding(object: &Value, now: i64) -> Vec<Value> {
     ]
 }
 
-pub(crate) fn volume(object: &Value, now: i64) -> Vec<Value> {
-    let claim = match map(object, "spec.claimRef") {
-        Some(_) => format!(
-            "{}/{}",
-            text(object, "spec.claimRef.namespace"),
-            text(object, "spec.claimRef.name")
-        ),
-        None => String::new(),
-    };
-    let phase = if crate::object::deleting(object) {
-        "Terminating"
-    } else {
-        text(object, "status.phase")
-    };
-    vec![
-        json!(text(object, "spec.capacity.storage")),
-        json!(access_modes(list(object, "spec.accessModes"))),
-        json!(text(object, "spec.persistentVolumeReclaimPolicy")),
-        json!(phase),
-        json!(claim),
-        json!(text(object, "spec.storageClassName")),
-        unset(text(object, "spec.volumeAttributesClassName")),
-        json!(text(object, "status.reason")),
-        age(object, now),
-        unset(text(object, "spec.volumeMode")),
-    ]
-}
-
-fn unset(text: &str) -> Value {
-    json!(if text.is_empty() { "<unset>" } else { text })
-}
-
-pub(crate) fn claim(object: &Value, now: i64) -> Vec<Value> {
-    let phase = if crate::object::deleting(object) {
-        "Terminating"
-    } else {
-        text(object, "status.phase")
-    };
-    let bound = !text(object, "spec.volumeName").is_empty();
-    let (capacity, modes) = if bound {
-        (
-            text(object, "status.capacity.storage").to_string(),
-            access_modes(list(object, "status.accessModes")),
-        )
-    } else {
-        (String::new(), String::new())
-    };
-    vec![
-        json!(phase),
-        json!(text(object, "spec.volumeName")),
-        json!(capacity),
-        json!(modes),
-        json!(text(object, "spec.storageClassName")),
-        unset(text(object, "spec.volumeAttributesClassName")),
-        age(object, now),
-        unset(text(object, "spec.volumeMode")),
-    ]
-}
-
 pub(crate) fn ingress(object: &Value, now: i64) -> Vec<Value> {
     let hosts: Vec<String> = list(object, "spec.rules")
         .iter()
@@ -350,13 +298,6 @@ pub(crate) fn ingress(object: &Value, now: i64) -> Vec<Value> {
     } else {
         limited(&hosts, 3)
     };
-    let address: Vec<&str> = list(object, "status.loadBalancer.ingress")
-        .iter()
-        .map(|i| match text(i, "ip") {
-            "" => text(i, "hostname"),
-            ip => ip,
-        })
-        .collect();
     let ports = if list(object, "spec.tls").is_empty() {
         "80"
     } else {
@@ -365,7 +306,7 @@ pub(crate) fn ingress(object: &Value, now: i64) -> Vec<Value> {
     vec![
         or_none(text(object, "spec.ingressClassName")),
         json!(hosts),
-        json!(address.join(",")),
+        json!(load_balancer(object).join(",")),
         json!(ports),
         age(object, now),
     ]
@@ -400,10 +341,10 @@ pub(crate) fn budget(object: &Value, now: i64) -> Vec<Value> {
 
 pub(crate) fn quota(object: &Value, now: i64) -> Vec<Value> {
     let part = |limits: bool| {
-        let parts: Vec<String> = map(object, "spec.hard")
+        let parts: Vec<String> = map(object, "status.hard")
             .into_iter()
             .flatten()
-            .filter(|(name, _)| name.starts_with("limits") == limits)
+            .filter(|(name, _)| name.starts_with("limits.") == limits)
             .map(|(name, hard)| {
                 let used = at(object, "status.used")
                     .get(name)
@@ -444,10 +385,6 @@ pub(crate) fn secret(object: &Value, now: i64) -> Vec<Value> {
     ]
 }
 
-pub(crate) fn service_account(object: &Value, now: i64) -> Vec<Value> {
-    vec![json!(list(object, "secrets").len()), age(object, now)]
-}
-
 pub(crate) fn lease(object: &Value, now: i64) -> Vec<Value> {
     vec![json!(text(object, "spec.holderIdentity")), age(object, now)]
 }
@@ -455,8 +392,11 @@ pub(crate) fn lease(object: &Value, now: i64) -> Vec<Value> {
 pub(crate) fn ingress_class(object: &Value, now: i64) -> Vec<Value> {
     let parameters = match map(object, "spec.parameters") {
         Some(_) => format!(
-            "{}/{}",
+            "{}{}/{}",
             text(object, "spec.parameters.kind"),
+            at(object, "spec.parameters.apiGroup")
+                .as_str()
+                .map_or(String::new(), |group| format!(".{group}")),
             text(object, "spec.parameters.name")
         ),
         None => "<none>".to_string(),
@@ -471,16 +411,6 @@ pub(crate) fn ingress_class(object: &Value, now: i64) -> Vec<Value> {
 pub(crate) fn network_policy(object: &Value, now: i64) -> Vec<Value> {
     vec![
         json!(format_selector(at(object, "spec.podSelector"))),
-        age(object, now),
-    ]
-}
-
-pub(crate) fn storage_class(object: &Value, now: i64) -> Vec<Value> {
-    vec![
-        at(object, "provisioner").clone(),
-        at(object, "reclaimPolicy").clone(),
-        at(object, "volumeBindingMode").clone(),
-        json!(flag(object, "allowVolumeExpansion")),
         age(object, now),
     ]
 }

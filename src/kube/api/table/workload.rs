@@ -154,3 +154,11 @@ pub(crate) fn job(object: &Value, now: i64) -> Vec<Value> {
     cells.extend(images(object, "spec.template.spec", Some(selector)));
     cells
 }
+
+pub(crate) fn scale(object: &Value, now: i64) -> Vec<Value> {
+    vec![
+        number(object, "spec.replicas"),
+        number(object, "status.replicas"),
+        age(object, now),
+    ]
+}

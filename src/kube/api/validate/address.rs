@@ -5,7 +5,7 @@ use core::net::{IpAddr, Ipv4Addr};
 use super::field::Field;
 
 /// Reads an address as Go's older parser does, which takes `010.0.0.1` for `10.0.0.1`.
-fn sloppy(text: &str) -> Option<IpAddr> {
+pub(super) fn sloppy(text: &str) -> Option<IpAddr> {
     text.parse().ok().or_else(|| {
         let parts: Vec<&str> = text.split('.').collect();
         let digits = |part: &&str| !part.is_empty() && part.bytes().all(|b| b.is_ascii_digit());
@@ -132,6 +132,49 @@ pub(super) fn reachable(field: &Field<'_>, ip: IpAddr) {
     }
     if multicast {
         field.invalid("may not be in the link-local multicast range (224.0.0.0/24, ff02::/10)");
+    }
+}
+
+/// A list of several addresses must have exactly one of each family. `kind` is its type in
+/// `internal.txt`.
+pub(super) fn dual_stack(list: &Field<'_>, kind: &str, addresses: &[&str]) {
+    if addresses.len() < 2 {
+        return;
+    }
+    if let Some(index) = addresses.iter().position(|ip| sloppy(ip).is_none()) {
+        let bad = addresses[index];
+        list.internal_error(&format!(
+            "failed to check for dual stack with error:invalid IP[{index}]: {bad}"
+        ));
+    } else if matches!(addresses, [a, b] if a.contains(':') != b.contains(':')) {
+        return;
+    }
+    list.invalid_typed(kind, "may specify no more than one IP for each IP family");
+}
+
+/// Warns about an address or CIDR block that isn't in its canonical form.
+pub(super) fn canonical(field: &Field<'_>) {
+    let text = field.text();
+    let (address, length) = text.split_at(text.find('/').unwrap_or(text.len()));
+    let Some(ip) = sloppy(address).map(|ip| ip.to_canonical()) else {
+        return;
+    };
+    let (proper, what) = (
+        format!("{ip}{length}"),
+        if length.is_empty() {
+            "address"
+        } else {
+            "CIDR value"
+        },
+    );
+    if proper != text && ip.is_ipv6() {
+        field.warn(&format!(
+            "IPv6 {what} {text:?} should be in RFC 5952 canonical format ({proper:?})"
+        ));
+    } else if proper != text {
+        field.warn(&format!(
+            "non-standard IP {what} {text:?} is invalid: use {proper:?}"
+        ));
     }
 }
 

@@ -1,8 +1,7 @@
 //! Validation of HorizontalPodAutoscalers. (`pkg/apis/autoscaling/validation`, 1.37.)
 
-use super::field::{Field, same};
+use super::field::Field;
 use super::{dns_label, path_segment};
-use crate::object::at;
 
 /// A kind of metric: its `type`, its field, and its rules.
 type Source = (&'static str, &'static str, fn(&Field<'_>));
@@ -25,11 +24,7 @@ pub(crate) fn autoscaler(autoscaler: &Field<'_>) {
         most.invalid_as(&shown, "must be greater than or equal to `minReplicas`");
     }
     let target = spec.at("scaleTargetRef");
-    let kept = |field: &str| {
-        target
-            .old
-            .is_some_and(|old| same(at(old, field), at(target.value, field)))
-    };
+    let kept = |field| target.old.is_some() && !target.at(field).changed();
     reference(&target);
     if !(kept("apiVersion") && kept("kind")) {
         let version = target.at("apiVersion");
@@ -151,7 +146,9 @@ fn pods(source: &Field<'_>) {
 }
 
 fn container_resource(source: &Field<'_>) {
-    source.at("name").required("must specify a resource name");
+    if source.at("name").required("must specify a resource name") {
+        super::resources::container_name(source.text_at("name"), &source.at("name"));
+    }
     if source.at("container").required("must specify a container") {
         source.at("container").format(dns_label);
     }

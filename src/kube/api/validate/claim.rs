@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::field::Field;
 use super::persistent_volume::access_modes;
 use super::{dns_label, dns_subdomain, internal, quantity};
-use crate::object::{at, remove, set, text};
+use crate::object::{at, copy, remove, text};
 
 /// The annotation that named the class before the field `storageClassName`.
 const CLASS: &str = "volume.beta.kubernetes.io/storage-class";
@@ -42,6 +42,20 @@ pub(super) fn spec(spec: &Field<'_>) {
             data_source(&source);
         }
     }
+    let (source, reference) = (spec.at("dataSource"), spec.at("dataSourceRef"));
+    if source.is_set() && !reference.at("namespace").is_empty() {
+        spec.invalid_text(
+            "{}",
+            "may not be specified when dataSourceRef.namespace is specified",
+        );
+    } else if source.is_set()
+        && reference.is_set()
+        && ["apiGroup", "kind", "name"]
+            .iter()
+            .any(|field| source.value[field] != reference.value[field])
+    {
+        spec.invalid_text("{}", "must match dataSourceRef");
+    }
 }
 
 fn data_source(source: &Field<'_>) {
@@ -66,10 +80,18 @@ fn changes(claim: &Field<'_>, old: &Value) {
     let size = |claim: &Value, path: &str| quantity(at(claim, path));
     let (mut before, mut after) = (at(old, "spec").clone(), at(claim.value, "spec").clone());
     if text(&before, "volumeName").is_empty() {
-        remove(&mut before, "volumeName");
-        remove(&mut after, "volumeName");
+        copy(&after, &mut before, "volumeName");
     }
     let named = at(old, "metadata.annotations").get(CLASS);
+    let annotation = claim.at("metadata.annotations").key(CLASS);
+    let moved = !annotation.is_set()
+        && before["storageClassName"].is_null()
+        && named == after.get("storageClassName");
+    if !moved {
+        annotation
+            .called(&format!("metadata.annotations.{CLASS}"))
+            .immutable_typed("s");
+    }
     if at(&before, "storageClassName").is_null()
         && named.is_none_or(|name| name == at(&after, "storageClassName"))
     {
@@ -77,10 +99,10 @@ fn changes(claim: &Field<'_>, old: &Value) {
     }
     let bound = text(claim.value, "status.phase") == "Bound";
     if bound {
-        remove(&mut before, "volumeAttributesClassName");
-        remove(&mut after, "volumeAttributesClassName");
-        let size = at(&before, "resources.requests.storage").clone();
-        set(&mut after, "resources.requests.storage", size);
+        copy(&before, &mut after, "volumeAttributesClassName");
+        if at(&after, "resources.requests").is_object() {
+            copy(&before, &mut after, "resources.requests.storage");
+        }
     }
     let difference = internal::diff("PersistentVolumeClaimSpec", &before, &after);
     if !difference.is_empty() {
@@ -95,4 +117,18 @@ fn changes(claim: &Field<'_>, old: &Value) {
             .forbidden("field can not be less than status.capacity");
     }
     claim.at("spec.volumeMode").called("volumeMode").immutable();
+    let class = claim.at("spec.volumeAttributesClassName");
+    if class.changed()
+        && class.is_empty()
+        && claim.at("status.currentVolumeAttributesClassName").is_set()
+    {
+        let value = if class.is_set() {
+            "empty string"
+        } else {
+            "nil"
+        };
+        class.forbidden(&format!(
+            "update to {value} is forbidden when status.currentVolumeAttributesClassName is not nil"
+        ));
+    }
 }

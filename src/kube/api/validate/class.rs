@@ -1,7 +1,7 @@
 //! Validation of PriorityClasses and RuntimeClasses. (`pkg/apis/{scheduling,node}/validation`,
 //! 1.37.)
 
-use super::field::{Field, same};
+use super::field::Field;
 use super::scheduling::tolerations;
 use super::{dns_label, internal};
 
@@ -53,18 +53,25 @@ pub(crate) fn priority(class: &Field<'_>) {
 
 /// A RuntimeClass.
 pub(crate) fn runtime(class: &Field<'_>) {
-    class.at("handler").fixed();
-    if class.old.is_none() && !class.at("handler").is_empty() {
-        class.at("handler").declared().format(dns_label);
-    }
+    let handler = class.at("handler");
+    handler.fixed(|handler| {
+        if !handler.is_empty() {
+            handler.format(|name| {
+                dns_label(name)
+                    .into_iter()
+                    .map(|text| text.replace("63 characters", "63 bytes"))
+            });
+        }
+    });
+    handler.declared().required("");
+    super::resources::overhead(&class.at("overhead.podFixed").called("overhead"));
     class.at("scheduling.nodeSelector").labels();
     tolerations(&class.at("scheduling"));
-    let given = class.items("scheduling.tolerations");
-    for (index, toleration) in given.iter().enumerate() {
-        if given[..index]
-            .iter()
-            .any(|other| same(other.value, toleration.value))
-        {
+    for (toleration, repeated) in class.keyed(
+        "scheduling.tolerations",
+        &["key", "operator", "value", "effect"],
+    ) {
+        if repeated {
             toleration.duplicate_text(&internal::json("Toleration", toleration.value), "");
         }
     }

@@ -1,6 +1,6 @@
 //! Validation of regular, init and ephemeral containers.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use serde_json::Value;
 
@@ -16,7 +16,7 @@ pub(super) struct Pod<'a> {
     /// The Pod's spec.
     pub(super) spec: &'a Value,
     /// The volumes that can be mounted.
-    pub(super) volumes: Vec<&'a Value>,
+    pub(super) volumes: HashMap<&'a str, &'a Value>,
 }
 
 /// Checks all containers of a Pod's spec.
@@ -31,34 +31,36 @@ pub(super) fn containers(spec: &Field<'_>, pod: &Pod<'_>) {
         }
         lifecycle(container, pod);
         probes(container, pod);
-        if container.at("restartPolicy").is_set() {
-            let policy = container.at("restartPolicy");
-            policy.forbidden("may not be set for non-init containers");
-        }
+        restart_policy(container);
     }
     host_ports(&containers);
     for container in spec.items("initContainers") {
         common(&container, pod);
         let policy = container.at("restartPolicy");
-        policy.one_of(&["Always"]);
+        restart_policy(&container);
         let name = container.text_at("name");
         if !name.is_empty() && !names.insert(name) {
             container.at("name").duplicate();
         }
-        host_ports(std::slice::from_ref(&container));
+        // Each is checked alone, and reported as the first.
+        host_ports(&[spec.at("initContainers[0]").of(container.value)]);
         if policy.text() == "Always" {
             lifecycle(&container, pod);
             probes(&container, pod);
         } else {
-            for field in [
-                "lifecycle",
-                "livenessProbe",
-                "readinessProbe",
-                "startupProbe",
-            ] {
-                if container.at(field).is_set() {
-                    container.at(field).forbidden(
-                        "may not be set for init containers without restartPolicy=Always",
+            container.forbids(
+                &[
+                    "lifecycle",
+                    "livenessProbe",
+                    "readinessProbe",
+                    "startupProbe",
+                ],
+                "may not be set for init containers without restartPolicy=Always",
+            );
+            for resize in container.items("resizePolicy") {
+                if resize.text_at("restartPolicy") == "RestartContainer" {
+                    resize.at("restartPolicy").invalid(
+                        "must not be set to 'RestartContainer' for non-sidecar initContainers",
                     );
                 }
             }
@@ -66,6 +68,36 @@ pub(super) fn containers(spec: &Field<'_>, pod: &Pod<'_>) {
     }
     for container in spec.items("ephemeralContainers") {
         debugging(&container, pod, &mut names);
+    }
+}
+
+/// The init, regular and ephemeral containers of a Pod's spec.
+pub(super) fn all<'a>(spec: &Field<'a>) -> Vec<Field<'a>> {
+    ["initContainers", "containers", "ephemeralContainers"]
+        .map(|group| spec.items(group))
+        .concat()
+}
+
+fn restart_policy(container: &Field<'_>) {
+    let (policy, rules) = (
+        container.at("restartPolicy"),
+        container.at("restartPolicyRules"),
+    );
+    if rules.is_set() && !policy.is_set() {
+        policy.missing("must specify restartPolicy when restart rules are used");
+    }
+    policy.one_of(&["Always", "Never", "OnFailure"]);
+    rules.at_most_items(20);
+    for rule in container.items("restartPolicyRules") {
+        rule.at("action")
+            .must_be(&["Restart", "RestartAllContainers"]);
+        let codes = rule.at("exitCodes");
+        if codes.is_set() {
+            codes.at("operator").must_be(&["In", "NotIn"]);
+            codes.at("values").at_most_items(255);
+        } else {
+            codes.missing("must be specified");
+        }
     }
 }
 
@@ -186,12 +218,14 @@ fn debugging<'a>(container: &Field<'a>, pod: &Pod<'_>, names: &mut HashSet<&'a s
         "resources",
         "resizePolicy",
         "restartPolicy",
+        "restartPolicyRules",
         "livenessProbe",
         "readinessProbe",
         "startupProbe",
         "lifecycle",
     ] {
-        if !container.at(field).is_empty() {
+        if container.at(field).is_set() && !(field == "resources" && container.at(field).is_empty())
+        {
             container.at(field).forbidden(NOT);
         }
     }

@@ -140,7 +140,7 @@ fn plain_number(text: &str) -> Result<u64, String> {
 fn every(text: &str) -> Result<(), String> {
     go::parse_duration(text)
         .map(drop)
-        .map_err(|error| format!("failed to parse duration {text}: {error}"))
+        .map_err(|error| format!("failed to parse duration @every {text}: {error}"))
 }
 
 #[cfg(test)]
@@ -181,7 +181,7 @@ mod tests {
             ("@foo", "unrecognized descriptor: @foo"),
             (
                 "@every x",
-                "failed to parse duration x: time: invalid duration \"x\"",
+                "failed to parse duration @every x: time: invalid duration \"x\"",
             ),
         ] {
             assert_eq!(problem(bad).as_deref(), Some(why), "{bad}");

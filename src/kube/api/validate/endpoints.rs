@@ -59,14 +59,12 @@ fn app_protocol(port: &Field<'_>) {
 /// An EndpointSlice.
 pub(crate) fn slice(slice: &Field<'_>) {
     if slice.at("ports").at_most_items(20000) {
-        let ports = slice.items("ports");
-        for (index, port) in ports.iter().enumerate() {
+        for (port, repeated) in &slice.keyed("ports", &["name"]) {
             let name = port.at("name");
             if !name.is_empty() {
                 name.format(dns_label);
             }
-            let twin = |other: &Field<'_>| other.text_at("name") == name.text();
-            if ports[..index].iter().any(twin) {
+            if *repeated {
                 name.duplicate();
             }
             port.at("protocol").one_of(&PROTOCOLS);
@@ -80,10 +78,11 @@ pub(crate) fn slice(slice: &Field<'_>) {
             self::endpoint(&endpoint, kind.text());
         }
     }
-    kind.fixed();
-    if !kind.changed() && !kind.is_empty() {
-        kind.declared().one_of(&["FQDN", "IPv4", "IPv6"]);
-    }
+    kind.fixed(|kind| {
+        if kind.required("") {
+            kind.one_of(&["FQDN", "IPv4", "IPv6"]);
+        }
+    });
 }
 
 fn endpoint(endpoint: &Field<'_>, kind: &str) {
@@ -108,12 +107,23 @@ fn endpoint(endpoint: &Field<'_>, kind: &str) {
     if endpoint.at("nodeName").is_set() {
         endpoint.at("nodeName").format(dns_subdomain);
     }
-    endpoint.at("deprecatedTopology").labels();
+
     if endpoint.at("hostname").is_set() {
         endpoint.at("hostname").format(dns_label);
     }
-    for zone in endpoint.items("hints.forZones") {
-        zone.at("name").format(label_value);
+    for (path, format) in [
+        ("hints.forZones", label_value as super::NameFormat),
+        ("hints.forNodes", dns_subdomain),
+    ] {
+        if !endpoint.at(path).at_most_items(8) {
+            break;
+        }
+        for (hint, repeated) in endpoint.keyed(path, &["name"]) {
+            if repeated {
+                hint.at("name").duplicate();
+            }
+            hint.at("name").format(format);
+        }
     }
     let addresses = endpoint.at("addresses").declared();
     if addresses.required("") {

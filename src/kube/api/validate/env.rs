@@ -3,7 +3,9 @@
 use serde_json::Value;
 
 use super::field::{Field, Rules};
-use super::names::{config_key, dns_subdomain, qualified_name, variable_name};
+use super::names::{
+    config_key, dns_label, dns_subdomain, no_backsteps, qualified_name, variable_name,
+};
 use crate::quantity::Quantity;
 
 /// Checks `env` and `envFrom` of a container.
@@ -22,7 +24,9 @@ pub(super) fn variables(container: &Field<'_>) {
         let kinds = ["configMapRef", "secretRef"].map(|kind| source.at(kind));
         for reference in kinds.iter().filter(|kind| kind.is_set()) {
             if reference.at("name").required("") {
-                reference.at("name").format(dns_subdomain);
+                reference
+                    .at("name")
+                    .format(|name| dns_subdomain(&super::metadata::as_prefix(name)));
             }
         }
         match kinds.iter().filter(|kind| kind.is_set()).count() {
@@ -55,11 +59,12 @@ fn value_from(variable: &Field<'_>) {
     if !from.is_set() {
         return;
     }
-    let kinds: [(&str, Rules); 4] = [
+    let kinds: [(&str, Rules); 5] = [
         ("fieldRef", |field| field_ref(field, &FIELDS)),
         ("resourceFieldRef", |field| resource_ref(field, false)),
         ("configMapKeyRef", key_ref),
         ("secretKeyRef", key_ref),
+        ("fileKeyRef", file_ref),
     ];
     let mut count = 0;
     for (kind, rules) in kinds {
@@ -71,7 +76,7 @@ fn value_from(variable: &Field<'_>) {
     }
     let wrong = match count {
         0 => {
-            "must specify one of: `fieldRef`, `resourceFieldRef`, `configMapKeyRef` or `secretKeyRef`"
+            "must specify one of: `fieldRef`, `resourceFieldRef`, `configMapKeyRef`, `secretKeyRef` or `fileKeyRef`"
         }
         _ if !variable.text_at("value").is_empty() => {
             "may not be specified when `value` is not empty"
@@ -111,6 +116,12 @@ pub(super) fn field_ref(reference: &Field<'_>, allowed: &[&str]) {
     if !reference.at("apiVersion").required("") || !path.required("") {
         return;
     }
+    let version = reference.text_at("apiVersion");
+    if version != "v1" {
+        return path.invalid(&format!(
+            "error converting fieldPath: unsupported pod version: {version}"
+        ));
+    }
     let text = path.text();
     let key = text
         .strip_suffix("']")
@@ -129,6 +140,7 @@ pub(super) fn field_ref(reference: &Field<'_>, allowed: &[&str]) {
         Some(_) => path.invalid(&format!(
             "error converting fieldPath: field label does not support subscript: {text}"
         )),
+        None if text == "spec.host" => path.of(&"spec.nodeName".into()).one_of(allowed),
         None if !KNOWN.contains(&text) => path.invalid(&format!(
             "error converting fieldPath: field label not supported: {text}"
         )),
@@ -184,5 +196,32 @@ fn divisor(reference: &Field<'_>, kind: &str) {
             &Value::from(reference.text_at("resource")),
             &format!("only divisor's values {list} are supported with the {of} resource"),
         );
+    }
+}
+
+fn file_ref(reference: &Field<'_>) {
+    reference.at("key").required_as(variable_name);
+    reference.at("volumeName").required_as(dns_label);
+    reference.at("path").required_as(no_backsteps);
+}
+
+/// Files with variables must be in `emptyDir` volumes.
+pub(super) fn file_volumes(spec: &Field<'_>) {
+    let volumes = crate::object::list(spec.value, "volumes");
+    for variable in super::container::all(spec)
+        .iter()
+        .flat_map(|container| container.items("env"))
+    {
+        let name = variable.at("valueFrom.fileKeyRef.volumeName");
+        if !name.is_set() {
+            continue;
+        }
+        match volumes.iter().rfind(|volume| volume["name"] == *name.value) {
+            None => name.not_found(""),
+            Some(volume) if volume["emptyDir"].is_null() => {
+                name.invalid("referenced volume must be of type emptyDir")
+            }
+            Some(_) => {}
+        }
     }
 }

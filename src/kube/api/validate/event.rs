@@ -42,12 +42,53 @@ pub(crate) fn event(event: &Field<'_>, strict: bool) {
             }
         }
     }
-    if strict && event.old.is_none() {
+    if strict {
+        newer_rules(event);
+    }
+}
+
+/// What `events.k8s.io` requires in addition.
+fn newer_rules(event: &Field<'_>) {
+    let series = event.at("series");
+    if series.is_set() && (event.old.is_none() || series.changed()) {
+        if series.int_at("count") < 2 {
+            series
+                .at("count")
+                .invalid_as(&"".into(), "should be at least 2");
+        }
+        series.needs(&["lastObservedTime"]);
+    }
+    for (field, kind) in [
+        ("involvedObject", "ObjectReference"),
+        ("reason", "s"),
+        ("message", "s"),
+        ("source", "EventSource"),
+        ("firstTimestamp", "t"),
+        ("lastTimestamp", "t"),
+        ("count", "i"),
+        ("type", "s"),
+        ("eventTime", "t"),
+        ("action", "s"),
+        ("related", "*ObjectReference"),
+    ] {
+        event.at(field).immutable_typed(kind);
+    }
+    event
+        .at("reportingComponent")
+        .called("reportingController")
+        .immutable();
+    event.at("reportingInstance").immutable();
+    if event.old.is_none() {
         event.at("eventTime").required("");
         let kind = event.text_at("type");
         if !matches!(kind, "Normal" | "Warning") {
             let why = format!("has invalid value: {kind}");
             event.at("type").invalid_as(&"".into(), &why);
+        }
+        for field in ["firstTimestamp", "lastTimestamp", "count", "source"] {
+            if !event.at(field).is_empty() {
+                event.at(field).invalid_as(&"".into(), "needs to be unset");
+            }
         }
     }
 }

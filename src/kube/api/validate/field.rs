@@ -4,12 +4,16 @@
 //! handwritten rules.
 
 use std::cell::RefCell;
+use std::collections::HashSet;
 
 use serde_json::Value;
 
-use super::{FieldError, labels, quantity, shown};
+use super::{FieldError, NameFormat, internal, quantity, shown};
 use crate::object::{at, int, list, map, text};
 use crate::quantity::Quantity;
+
+/// Further errors are dropped, so that a huge object can't cause a far larger response.
+const MAX_ERRORS: usize = 1000;
 
 #[derive(Default)]
 struct Found {
@@ -17,14 +21,14 @@ struct Found {
     declared: RefCell<Vec<FieldError>>,
 }
 
-/// Runs `rules` on the whole object and adds what they find to `errors`. `old` is the stored object
+/// Runs `rules` on the whole object and returns the errors that they find. `old` is the stored object
 /// on update. Duplicate errors are dropped.
-pub(super) fn check(
+pub(crate) fn check(
     object: &Value,
     old: Option<&Value>,
-    errors: &mut Vec<FieldError>,
-    rules: impl Fn(&Field<'_>),
-) {
+    rules: &dyn Fn(&Field<'_>),
+) -> Vec<FieldError> {
+    let mut errors = Vec::new();
     let found = Found::default();
     rules(&Field {
         value: object,
@@ -39,6 +43,7 @@ pub(super) fn check(
             errors.push(error);
         }
     }
+    errors
 }
 
 /// The rules of one field.
@@ -51,7 +56,7 @@ pub(crate) struct Field<'a> {
     /// The value in the stored object on update; none on create and in lists, whose
     /// items may have moved.
     pub(super) old: Option<&'a Value>,
-    path: String,
+    pub(super) path: String,
     found: &'a Found,
     declared: bool,
 }
@@ -72,6 +77,32 @@ impl<'a> Field<'a> {
         items
             .map(|(index, value)| self.with(value, &format!(".{path}[{index}]")))
             .collect()
+    }
+
+    /// Like [`Field::items`], and whether an earlier item has the same values at `keys`. Without
+    /// keys, whole items are compared.
+    pub(crate) fn keyed(&self, path: &str, keys: &[&str]) -> Vec<(Field<'a>, bool)> {
+        let mut seen = HashSet::new();
+        let repeats = list(self.value, path).iter().map(|item| {
+            !seen.insert(match keys {
+                [] => vec![item],
+                _ => keys.iter().map(|key| at(item, key)).collect(),
+            })
+        });
+        self.items(path).into_iter().zip(repeats).collect()
+    }
+
+    /// The entry of this map, whose `key` may contain dots.
+    pub(crate) fn key(&self, key: &str) -> Field<'a> {
+        Field {
+            old: self.old.map(|old| at_key(old, key)),
+            ..self.with(at_key(self.value, key), &format!("[{key}]"))
+        }
+    }
+
+    /// The stored value; null if there is none.
+    pub(crate) fn before(&self) -> &'a Value {
+        self.old.unwrap_or(&Value::Null)
     }
 
     /// Keys and fields of the map at `path`, by key.
@@ -134,7 +165,7 @@ impl<'a> Field<'a> {
 
     /// Whether an update changes it.
     pub(crate) fn changed(&self) -> bool {
-        self.old.is_some_and(|old| !same(old, self.value))
+        self.old.is_some_and(|old| old != self.value)
     }
 
     /// The text; empty if there is none.
@@ -166,10 +197,12 @@ impl Field<'_> {
         } else {
             &self.found.written
         };
-        list.borrow_mut().push(error);
+        if list.borrow().len() < MAX_ERRORS {
+            list.borrow_mut().push(error);
+        }
     }
 
-    fn add_text(&self, reason: &'static str, message: String) {
+    pub(super) fn add_text(&self, reason: &'static str, message: String) {
         self.add(FieldError {
             reason,
             field: self.path.clone(),
@@ -193,6 +226,26 @@ impl Field<'_> {
         self.add_text("FieldValueInvalid", join(["Invalid value", shown, detail]));
     }
 
+    /// Reports an invalid value, shown as the type `kind` of `internal.txt`.
+    pub(crate) fn invalid_typed(&self, kind: &str, detail: &str) {
+        self.invalid_text(&internal::json(kind, self.value), detail);
+    }
+
+    /// Adds a warning about this field.
+    pub(crate) fn warn(&self, text: &str) {
+        self.warn_plain(&format!("{}: {text}", self.path));
+    }
+
+    /// Adds a warning without a path.
+    pub(crate) fn warn_plain(&self, text: &str) {
+        self.called("").add_text("", text.to_owned());
+    }
+
+    /// Reports that a check could not be made.
+    pub(crate) fn internal_error(&self, detail: &str) {
+        self.add_text("InternalError", format!("Internal error: {detail}"));
+    }
+
     /// Reports a value longer than `most` bytes.
     pub(crate) fn too_long(&self, most: usize) {
         let message = format!("Too long: may not be more than {most} bytes");
@@ -211,7 +264,7 @@ impl Field<'_> {
 
     /// Reports a reference to something that doesn't exist.
     pub(crate) fn not_found(&self, detail: &str) {
-        let value = shown(self.value);
+        let value = go::quote(self.text());
         self.add_text("FieldValueNotFound", join(["Not found", &value, detail]));
     }
 
@@ -257,6 +310,44 @@ impl Field<'_> {
             self.missing(detail);
         }
         !self.is_empty()
+    }
+
+    /// Requires a string of that format.
+    pub(crate) fn required_as(&self, format: NameFormat) {
+        if self.required("") {
+            self.format(format);
+        }
+    }
+
+    /// If it is set, the string must have that format.
+    pub(crate) fn optional(&self, format: NameFormat) {
+        if self.is_set() {
+            self.format(format);
+        }
+    }
+
+    /// Requires each of the fields below this one.
+    pub(crate) fn needs(&self, fields: &[&str]) {
+        for field in fields {
+            self.at(field).required("");
+        }
+    }
+
+    /// Forbids each of the fields below this one.
+    pub(crate) fn forbids(&self, fields: &[&str], detail: &str) {
+        for field in fields
+            .iter()
+            .filter(|field| !at(self.value, field).is_null())
+        {
+            self.at(field).forbidden(detail);
+        }
+    }
+
+    /// Like [`Field::immutable`], showing the value as the type `kind` of `internal.txt`.
+    pub(crate) fn immutable_typed(&self, kind: &str) {
+        if self.changed() {
+            self.invalid_typed(kind, "field is immutable");
+        }
     }
 
     /// If it is set, it must be one of `allowed`.
@@ -334,24 +425,30 @@ impl Field<'_> {
             if self.declared {
                 self.invalid_text("null", WHY);
             } else {
-                self.invalid(WHY);
+                self.invalid_as(self.value, WHY);
             }
         }
     }
 
-    /// The declarative rules "required" and "immutable".
-    pub(crate) fn fixed(&self) {
-        if !self.changed() {
-            self.declared().required("");
-            return;
+    /// The declarative rule "immutable" and other `rules`. If the field has changed, their
+    /// handwritten twins apply instead.
+    pub(crate) fn fixed(&self, rules: Rules) {
+        if self.changed() {
+            rules(self);
+            self.declared().immutable();
+        } else {
+            rules(&self.declared());
         }
-        self.required("");
-        self.declared().immutable();
     }
 
     /// A map of labels.
     pub(crate) fn labels(&self) {
-        labels(self.value, &self.path, &mut self.found.written.borrow_mut());
+        for (key, value) in self.value.as_object().into_iter().flatten() {
+            for problem in super::qualified_name(key) {
+                self.invalid_as(&key.as_str().into(), &problem);
+            }
+            self.of(value).format(super::label_value);
+        }
     }
 
     /// A label selector.
@@ -397,20 +494,5 @@ fn empty(value: &Value) -> bool {
         Value::Array(items) => items.is_empty(),
         Value::Object(fields) => fields.is_empty(),
         _ => false,
-    }
-}
-
-/// Semantic equality, in which empty and missing values are equal.
-pub(super) fn same(old: &Value, new: &Value) -> bool {
-    match (old, new) {
-        (Value::Object(a), Value::Object(b)) => {
-            let keys = a.keys().chain(b.keys().filter(|key| !a.contains_key(*key)));
-            keys.into_iter()
-                .all(|key| same(at_key(old, key), at_key(new, key)))
-        }
-        (Value::Array(a), Value::Array(b)) => {
-            a.len() == b.len() && a.iter().zip(b).all(|(a, b)| same(a, b))
-        }
-        _ => old == new || (empty(old) && empty(new)),
     }
 }

@@ -186,12 +186,13 @@ pub(crate) fn level(level: &Field<'_>) {
     if kind.text() == "Limited" && limited.is_set() {
         limit(&limited);
     }
-    kind.declared().required("");
+
     let (limited, exempt) = (limited.declared(), spec.at("exempt").declared());
     if exempt.is_set() && kind.text() != "Exempt" {
         exempt.forbidden("");
     }
     only(&limited, kind.text() == "Limited");
+    kind.declared().required("");
 }
 
 /// A field that must be there if, and only if, `wanted`.
@@ -224,6 +225,9 @@ fn limit(limited: &Field<'_>) {
         if number(&hand) > number(&queues) {
             let why = format!("should not be greater than queues ({})", number(&queues));
             hand.invalid(&why);
+        } else if (number(&queues) as f64).log2() * number(&hand) as f64 > 60.0 {
+            let (deck, size) = (queues.value, hand.value);
+            hand.invalid(&format!("required entropy bits of deckSize {deck} and handSize {size} should not be greater than 60"));
         }
     }
     limited.at("lendablePercent").between(0, 100);
@@ -231,6 +235,7 @@ fn limit(limited: &Field<'_>) {
     if borrowed.value.as_i64().is_some_and(|share| share < 0) {
         borrowed.invalid("if specified, must be a non-negative integer");
     }
-    kind.declared().required("");
+
     only(&queuing.declared(), kind.text() == "Queue");
+    kind.declared().required("");
 }

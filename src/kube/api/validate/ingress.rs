@@ -1,7 +1,5 @@
 //! Validation of Ingresses and their classes. (`pkg/apis/networking/validation`, 1.37.)
 
-use core::net::IpAddr;
-
 use super::field::Field;
 use super::format::{port_name, wildcard_host};
 use super::{dns_label, dns_subdomain, path_segment};
@@ -22,7 +20,7 @@ pub(crate) fn ingress(ingress: &Field<'_>) {
     }
     for rule in &rules {
         let host = rule.at("host");
-        if host.text().parse::<IpAddr>().is_ok() {
+        if super::address::sloppy(host.text()).is_some() {
             host.invalid("must be a DNS name, not an IP address");
         }
         if !host.is_empty() {
@@ -142,7 +140,7 @@ fn reference(reference: &Field<'_>) {
 /// An IngressClass.
 pub(crate) fn class(class: &Field<'_>) {
     let controller = class.at("spec.controller");
-    controller.immutable();
+    controller.immutable_typed("s");
     controller.shorter(250);
     domain_path(&controller);
     let parameters = class.at("spec.parameters");
@@ -172,7 +170,7 @@ pub(crate) fn class(class: &Field<'_>) {
 }
 
 /// A name such as `example.com/ingress-controller`.
-fn domain_path(field: &Field<'_>) {
+pub(super) fn domain_path(field: &Field<'_>) {
     const PATH: &str = "[A-Za-z0-9/\\-._~%!$&'()*+,;=:]+";
     let plain = |c: char| c.is_ascii_alphanumeric() || "/-._~%!$&'()*+,;=:".contains(c);
     if !field.required("") {

@@ -53,6 +53,9 @@ pub(super) fn json(kind: &str, value: &Value) -> String {
 
 /// How two values of a type differ, as lines with `+` and `-`; empty if they mean the same.
 pub(super) fn diff(kind: &str, old: &Value, new: &Value) -> String {
+    if old == new {
+        return String::new();
+    }
     let pretty = |value| {
         let mut out = String::new();
         write(kind, value, Some(0), &mut out);

@@ -8,7 +8,7 @@ use super::field::Field;
 use super::names::{dns_label, qualified_name};
 use super::workload::fixed_selector;
 use super::{cron, internal, pod};
-use crate::object::{at, flag, list, remove, set, text};
+use crate::object::{at, condition_true, copy, flag, int, list, remove, text};
 use crate::selector::LabelSelector;
 
 /// A Job.
@@ -19,7 +19,9 @@ pub(crate) fn job(job: &Field<'_>) {
     }
     job_spec(&spec);
     let selector = spec.at("selector");
-    selector.required("");
+    if !selector.is_set() {
+        selector.missing("");
+    }
     let before = selector.errors();
     selector.selector();
     let sound = selector.errors() == before;
@@ -50,7 +52,7 @@ const LABELS: [(&str, &str); 4] = [
 ];
 
 /// Without `manualSelector` the selector is made by the server, see
-/// [`crate::defaults::job_selector`]; what a client gave may not differ from it.
+/// `strategy::job`; what a client gave may not differ from it.
 fn generated_selector(job: &Field<'_>) {
     let spec = job.at("spec");
     if flag(spec.value, "manualSelector") || !spec.at("selector").is_set() {
@@ -70,8 +72,9 @@ fn generated_selector(job: &Field<'_>) {
         }
     }
     let selector = spec.at("selector");
-    if !LabelSelector::from_object(selector.value).matches(&wanted) {
-        selector.invalid("`selector` not auto-generated");
+    let sound = super::check(selector.value, None, &|selector| selector.selector()).is_empty();
+    if sound && !LabelSelector::from_object(selector.value).matches(&wanted) {
+        selector.invalid_typed("LabelSelector", "`selector` not auto-generated");
     }
 }
 
@@ -92,11 +95,15 @@ fn job_spec(spec: &Field<'_>) {
     if spec.at("maxFailedIndexes").is_set() && !retries.is_set() {
         retries.missing("when maxFailedIndexes is specified");
     }
+    if spec.at("managedBy").is_set() {
+        super::ingress::domain_path(&spec.at("managedBy"));
+        spec.at("managedBy").shorter(63);
+    }
     let mode = spec.at("completionMode");
     mode.one_of(&["NonIndexed", "Indexed"]);
     if mode.text() == "Indexed" {
         indexed(spec);
-    } else {
+    } else if !mode.is_set() || mode.text() == "NonIndexed" {
         for field in ["backoffLimitPerIndex", "maxFailedIndexes"] {
             if spec.at(field).is_set() {
                 spec.at(field).invalid("requires indexed completion mode");
@@ -104,6 +111,7 @@ fn job_spec(spec: &Field<'_>) {
         }
     }
     let failure = spec.at("podFailurePolicy");
+    failure.at("rules").at_most_items(20);
     for rule in failure.items("rules") {
         failure_rule(spec, &rule);
     }
@@ -146,6 +154,15 @@ fn indexed(spec: &Field<'_>) {
             failed.invalid(&format!("must be less than or equal to {MANY}"));
         }
     }
+    if spec.int_at("completions") > MANY && spec.at("backoffLimitPerIndex").is_set() {
+        const WHY: &str = "must be less than or equal to 10000 when completions are above 100000 and used with backoff limit per index";
+        failed.required("must be specified when completions is above 100000");
+        for field in ["parallelism", "maxFailedIndexes"] {
+            if spec.int_at(field) > 10_000 {
+                spec.at(field).invalid(WHY);
+            }
+        }
+    }
 }
 
 fn failure_rule(spec: &Field<'_>, rule: &Field<'_>) {
@@ -161,6 +178,7 @@ fn failure_rule(spec: &Field<'_>, rule: &Field<'_>) {
     if codes.is_set() {
         exit_codes(spec, &codes);
     }
+    rule.at("onPodConditions").at_most_items(20);
     for condition in rule.items("onPodConditions") {
         condition.at("type").format(qualified_name);
         condition
@@ -205,6 +223,7 @@ fn exit_codes(spec: &Field<'_>, codes: &Field<'_>) {
     if items.is_empty() {
         values.invalid_as(values.value, "at least one value is required");
     }
+    values.at_most_items(255);
     let mut seen = HashSet::new();
     for value in &items {
         let number = value.value.as_i64().unwrap_or(0);
@@ -234,17 +253,24 @@ fn success_policy(spec: &Field<'_>) {
     policy
         .at("rules")
         .required("at least one rules must be specified when the successPolicy is specified");
+    policy.at("rules").at_most_items(20);
     let all = spec.int_at("completions");
     for rule in policy.items("rules") {
         let count = rule.at("succeededCount");
         if !count.is_set() && !rule.at("succeededIndexes").is_set() {
             rule.missing("at least one of succeededCount or succeededIndexes must be specified");
         }
+        rule.at("succeededIndexes").shorter(64 * 1024);
+        let ranges = super::job_status::indexes(&rule, "succeededIndexes", all);
         count.at_least(0);
         if rule.int_at("succeededCount") > all {
             count.invalid(&format!(
                 "must be less than or equal to {all} (the number of specified completions)"
             ));
+        }
+        let listed: i64 = ranges.iter().map(|(first, last)| last - first + 1).sum();
+        if rule.at("succeededIndexes").is_set() && rule.int_at("succeededCount") > listed {
+            count.invalid(&format!("must be less than or equal to {listed} (the number of indexes in the specified succeededIndexes field)"));
         }
     }
 }
@@ -254,43 +280,51 @@ fn changes(spec: &Field<'_>, old: &Value) {
     let completions = spec.at("completions");
     if spec.text_at("completionMode") != "Indexed" {
         completions.immutable();
-    } else if completions.changed() && completions.value != at(spec.value, "parallelism") {
+    } else if completions.changed()
+        && completions.is_set()
+        && completions.value != at(spec.value, "parallelism")
+    {
         completions.invalid("can only be modified in tandem with spec.parallelism");
     }
     fixed_selector(&spec.at("selector"));
-    let template = spec.at("template");
-    let mut before = at(old, "spec.template").clone();
-    if flag(old, "spec.suspend") && at(old, "status.startTime").is_null() {
-        // A suspended Job's scheduling constraints may change before it starts.
-        for field in [
-            "metadata.labels",
-            "metadata.annotations",
-            "spec.affinity.nodeAffinity",
-            "spec.nodeSelector",
-            "spec.tolerations",
-            "spec.schedulingGates",
-        ] {
-            match at(template.value, field) {
-                Value::Null => {
-                    remove(&mut before, field);
-                }
-                value => set(&mut before, field, value.clone()),
-            }
+    let idle = at(old, "status.startTime").is_null() || condition_true(old, "Suspended");
+    if flag(old, "spec.suspend") && idle && int(old, "status.active").unwrap_or(0) == 0 {
+        suspended(&spec.at("template.spec"));
+    } else {
+        spec.at("template").immutable_typed("PodTemplateSpec");
+    }
+    spec.at("completionMode").immutable();
+    spec.at("podFailurePolicy")
+        .immutable_typed("*PodFailurePolicy");
+    spec.at("backoffLimitPerIndex").immutable();
+    spec.at("managedBy").immutable();
+    spec.at("successPolicy").immutable_typed("*SuccessPolicy");
+}
+
+/// The scheduling constraints and resources of a suspended Job's Pods may change.
+fn suspended(spec: &Field<'_>) {
+    let mut allowed = spec.before().clone();
+    for field in [
+        "affinity.nodeAffinity",
+        "nodeSelector",
+        "tolerations",
+        "schedulingGates",
+    ] {
+        copy(spec.value, &mut allowed, field);
+    }
+    for group in ["containers", "initContainers"] {
+        for (old, new) in crate::defaults::items(&mut allowed, group).zip(list(spec.value, group)) {
+            copy(new, old, "resources");
         }
     }
-    let [before, now] =
-        [&before, template.value].map(|value| internal::json("PodTemplateSpec", value));
-    if before != now {
-        template.invalid_text(&now, "field is immutable");
-    }
-    for field in [
-        "completionMode",
-        "podFailurePolicy",
-        "backoffLimitPerIndex",
-        "managedBy",
-        "successPolicy",
-    ] {
-        spec.at(field).immutable();
+    let [allowed, wanted] = [allowed, spec.value.clone()].map(|mut spec| {
+        if spec["affinity"] == json!({}) {
+            remove(&mut spec, "affinity");
+        }
+        spec
+    });
+    if allowed != wanted {
+        spec.invalid_typed("PodSpec", "field is immutable");
     }
 }
 
@@ -298,7 +332,7 @@ fn changes(spec: &Field<'_>, old: &Value) {
 pub(crate) fn cron_job(job: &Field<'_>) {
     let spec = job.at("spec");
     let schedule = spec.at("schedule");
-    if schedule.required("") {
+    if schedule.declared().required("") {
         schedule.format(cron::problem);
         if schedule.text().contains("TZ") {
             schedule.invalid("cannot use TZ or CRON_TZ in schedule, use timeZone field instead");
@@ -315,7 +349,7 @@ pub(crate) fn cron_job(job: &Field<'_>) {
     if template.at("selector").is_set() {
         template
             .at("selector")
-            .invalid("`selector` will be auto-generated");
+            .invalid_typed("LabelSelector", "`selector` will be auto-generated");
     }
     if flag(template.value, "manualSelector") {
         template.at("manualSelector").unsupported(&["nil", "false"]);

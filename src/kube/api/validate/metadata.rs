@@ -1,24 +1,49 @@
 //! Validation of object metadata.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
 use super::field::Field;
-use super::{NameFormat, qualified_name};
-use crate::object::flag;
+use super::{Validation, path_segment, qualified_name};
+use crate::object::{flag, list};
 
 /// Maximum total size of the annotations, in bytes.
 const ANNOTATIONS: usize = 256 * 1024;
 
-/// Checks an object's metadata. The name may be empty only with `generateName`.
-pub(super) fn metadata(name_format: NameFormat, object: &Field<'_>) {
+/// Checks an object's metadata.
+pub(crate) fn metadata(validation: &Validation, object: &Field<'_>) {
     let meta = object.at("metadata");
-    if meta.at("name").required("name or generateName is required") && object.old.is_none() {
-        meta.at("name").format(name_format);
+    let prefix = meta.at("generateName");
+    if object.old.is_some() {
+        prefix.optional(path_segment);
+    } else {
+        if prefix.is_set() {
+            prefix.format(|prefix| (validation.name_format)(&as_prefix(prefix)));
+        }
+        if meta.at("name").required("name or generateName is required") {
+            meta.at("name").format(validation.name_format);
+        }
     }
+    meta.at("generation").at_least(0);
     meta.at("labels").labels();
     annotations(&meta.at("annotations"));
     owners(&meta);
     finalizers(&meta);
+    for field in ["uid", "deletionTimestamp", "deletionGracePeriodSeconds"] {
+        meta.at(field).immutable();
+    }
+    if !validation.any_finalizers {
+        meta.items("finalizers").iter().for_each(finalizer_domain);
+    }
+}
+
+/// Makes a name out of a prefix, which may end in a dash.
+pub(super) fn as_prefix(prefix: &str) -> String {
+    match prefix.strip_suffix('-') {
+        Some(rest) if !rest.is_empty() => format!("{rest}a"),
+        _ => prefix.to_owned(),
+    }
 }
 
 /// Checks annotation keys (case-insensitively) and the total size.
@@ -39,8 +64,18 @@ pub(super) fn annotations(annotations: &Field<'_>) {
 fn owners(meta: &Field<'_>) {
     let mut controller = String::new();
     for owner in meta.items("ownerReferences") {
+        let version = owner.at("apiVersion");
+        if version.text().ends_with('/') || version.text().matches('/').count() > 1 {
+            version.invalid("must be <group>/<version> or <version>");
+        }
         for field in ["apiVersion", "kind", "name", "uid"] {
-            owner.at(field).declared().required("must not be empty");
+            owner.at(field).required("must not be empty");
+        }
+        if version.text() == "v1" && owner.text_at("kind") == "Event" {
+            owner.invalid_typed(
+                "OwnerReference",
+                "/v1, Kind=Event is disallowed from being an owner",
+            );
         }
         let this = format!("{}/{}", owner.text_at("kind"), owner.text_at("name"));
         if !flag(owner.value, "controller") {
@@ -49,7 +84,7 @@ fn owners(meta: &Field<'_>) {
         if controller.is_empty() {
             controller = this;
         } else {
-            meta.at("ownerReferences").invalid(&format!(
+            meta.at("ownerReferences").invalid_typed("[OwnerReference", &format!(
                 "Only one reference can have Controller set to true. Found \"true\" in references for {controller} and {this}"
             ));
         }
@@ -62,11 +97,27 @@ fn finalizers(meta: &Field<'_>) {
     for finalizer in &finalizers {
         all.of(finalizer.value).format(qualified_name);
     }
-    for finalizer in &finalizers {
-        let name = finalizer.text();
-        if !name.contains('/') && !matches!(name, "orphan" | "foregroundDeletion" | "kubernetes") {
-            finalizer
-                .invalid("name is neither a standard finalizer name nor is it fully qualified");
-        }
+    let mut names: BTreeSet<&str> = finalizers.iter().map(Field::text).collect();
+    if names.contains("orphan") && names.contains("foregroundDeletion") {
+        all.invalid("finalizer orphan and foregroundDeletion cannot be both set");
+    }
+    for old in list(meta.before(), "finalizers")
+        .iter()
+        .filter_map(Value::as_str)
+    {
+        names.remove(old);
+    }
+    if !names.is_empty() && !meta.at("deletionTimestamp").before().is_null() {
+        let added: Vec<String> = names.into_iter().map(go::quote).collect();
+        let added = added.join(", ");
+        all.forbidden(&format!("no new finalizers can be added if the object is being deleted, found new finalizers []string{{{added}}}"));
+    }
+}
+
+/// Only Kubernetes' own finalizers may lack a domain.
+pub(super) fn finalizer_domain(finalizer: &Field<'_>) {
+    let name = finalizer.text();
+    if !name.contains('/') && !matches!(name, "orphan" | "foregroundDeletion" | "kubernetes") {
+        finalizer.invalid("name is neither a standard finalizer name nor is it fully qualified");
     }
 }

@@ -2,8 +2,6 @@
 
 use std::collections::HashSet;
 
-use serde_json::Value;
-
 use super::container::Pod;
 use super::field::Field;
 use super::names::{descending_path, no_backsteps};
@@ -17,8 +15,8 @@ pub(super) fn mounts(container: &Field<'_>, pod: &Pod<'_>) {
     for mount in container.items("volumeMounts") {
         let (name, path) = (mount.at("name"), mount.at("mountPath"));
         name.required("");
-        if volume(pod, name.text()).is_none() {
-            name.of(&or_empty(name.value)).not_found("");
+        if !pod.volumes.contains_key(name.text()) {
+            name.not_found("");
         }
         path.required("");
         if !paths.insert(path.text()) {
@@ -56,22 +54,6 @@ pub(super) fn mounts(container: &Field<'_>, pod: &Pod<'_>) {
     block_devices(container, pod);
 }
 
-fn or_empty(value: &Value) -> Value {
-    if value.is_null() {
-        Value::from("")
-    } else {
-        value.clone()
-    }
-}
-
-fn volume<'a>(pod: &Pod<'a>, name: &str) -> Option<&'a Value> {
-    let found = pod
-        .volumes
-        .iter()
-        .find(|volume| text(volume, "name") == name);
-    found.copied()
-}
-
 fn propagation(field: &Field<'_>, container: &Field<'_>) {
     field.one_of(&["Bidirectional", "HostToContainer", "None"]);
     if field.text() == "Bidirectional" && !flag(container.value, "securityContext.privileged") {
@@ -102,8 +84,8 @@ fn block_devices(container: &Field<'_>, pod: &Pod<'_>) {
         if !name.is_empty() && !names.insert(name.text()) {
             name.invalid("must be unique");
         }
-        match volume(pod, name.text()) {
-            None => name.of(&or_empty(name.value)).not_found(""),
+        match pod.volumes.get(name.text()) {
+            None => name.not_found(""),
             Some(volume) => {
                 let claims = ["persistentVolumeClaim", "ephemeral"];
                 if claims.iter().all(|kind| at(volume, kind).is_null()) {

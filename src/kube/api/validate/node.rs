@@ -4,47 +4,45 @@ use super::address::cidr;
 use super::field::Field;
 use super::quota::amount;
 use super::{internal, label_value, qualified_name};
-use crate::object::{at, list};
 
 /// A Node.
 pub(crate) fn node(node: &Field<'_>) {
-    let spec = node.at("spec");
-    if node.old.is_none() {
-        taints(node);
+    taints(node);
+    resources(node);
+    let swap = node.at("status.nodeInfo.swap.capacity");
+    if swap.value.as_i64().is_some_and(|size| size <= 0) {
+        swap.called("metadata.nodeSwapStatus.capacity")
+            .invalid("must be greater than zero");
     }
-    for map in ["capacity", "allocatable"] {
-        for (name, size) in node.entries(&format!("status.{map}")) {
-            amount(&size.called(&format!("status.{map}.{name}")), name);
+    features(node);
+    let (list, blocks) = (node.at("spec.podCIDRs"), node.items("spec.podCIDRs"));
+    let parsed: Vec<_> = blocks.iter().map(|block| cidr(block, &[])).collect();
+    if blocks.len() > 1 && !matches!(parsed[..], [Some(a), Some(b)] if a.is_v6() != b.is_v6()) {
+        if let Some(index) = parsed.iter().position(Option::is_none) {
+            let bad = blocks[index].text();
+            list.internal_error(&format!("invalid PodCIDRs. failed to check with dual stack with error:invalid CIDR[{index}]: <nil> (invalid CIDR address: {bad})"));
+        }
+        list.invalid("may specify no more than one CIDR for each IP family");
+    }
+    if node.old.is_some() {
+        update(node);
+    }
+}
+
+/// An update, also through `status`.
+pub(crate) fn update(node: &Field<'_>) {
+    resources(node);
+    features(node);
+    for (address, repeated) in node.keyed("status.addresses", &[]) {
+        if repeated {
+            address.duplicate_text(&internal::json("NodeAddress", address.value), "");
         }
     }
-    let Some(old) = node.old else {
-        let blocks = spec.items("podCIDRs");
-        let parsed: Vec<_> = blocks.iter().filter_map(|block| cidr(block, &[])).collect();
-        let both = parsed.len() == 2 && parsed[0].is_v6() != parsed[1].is_v6();
-        if blocks.len() > 1 && !both {
-            spec.at("podCIDRs")
-                .invalid("may specify no more than one CIDR for each IP family");
-        }
-        return;
-    };
-    // The singular field wins if the two differ.
-    let (before, mut after) = (list(old, "spec.podCIDRs"), list(spec.value, "podCIDRs"));
-    let first = at(spec.value, "podCIDR");
-    if first.as_str() > Some("") && after.first() != Some(first) {
-        after = std::slice::from_ref(first);
+    let (blocks, provider) = (node.at("spec.podCIDRs"), node.at("spec.providerID"));
+    if blocks.changed() && !blocks.before().is_null() {
+        blocks.forbidden("node updates may not change podCIDR except from \"\" to valid");
     }
-    let changed = before.iter().zip(after).filter(|(a, b)| a != b).count();
-    let count = match before.len() {
-        0 => 0,
-        length if length != after.len() => 1,
-        _ => changed,
-    };
-    for _ in 0..count {
-        spec.at("podCIDRs")
-            .forbidden("node updates may not change podCIDR except from \"\" to valid");
-    }
-    let provider = spec.at("providerID");
-    if provider.changed() && provider.old.is_some_and(|old| old.as_str() > Some("")) {
+    if provider.changed() && !provider.before().is_null() {
         let what = if provider.is_empty() {
             "cleared"
         } else {
@@ -52,12 +50,51 @@ pub(crate) fn node(node: &Field<'_>) {
         };
         provider.invalid_text("null", &format!("field cannot be {what} once set"));
     }
-    taints(node);
+    if node.at("spec.externalID").changed() {
+        node.at("spec.externalID").forbidden("may not be updated");
+    }
+}
+
+fn resources(node: &Field<'_>) {
+    for map in ["status.capacity", "status.allocatable"] {
+        for (name, size) in node.entries(map) {
+            amount(&size.called(&format!("{map}.{name}")), name);
+        }
+    }
+}
+
+fn features(node: &Field<'_>) {
+    const FORM: &str = "must start with an UpperCamelCase segment, with subsequent segments separated by '/' (e.g., MyFeature or MyFeature/mySubFeature), and contain only alphanumeric characters and slashes";
+    let word = |part: &str| {
+        part.starts_with(|c: char| c.is_ascii_alphabetic())
+            && part.chars().all(|c| c.is_ascii_alphanumeric())
+    };
+    let mut previous = None;
+    for feature in node.items("status.declaredFeatures") {
+        let name = feature.text();
+        if previous == Some(name) {
+            feature.duplicate();
+        } else if previous > Some(name) {
+            feature.invalid("list must be sorted alphabetically");
+        }
+        previous = Some(name);
+        let why = if name.len() > 253 {
+            "must be no more than 253 characters"
+        } else if !name.starts_with(char::is_uppercase) || !name.split('/').all(word) {
+            FORM
+        } else {
+            continue;
+        };
+        feature.invalid(&format!("invalid feature name {name:?}: {why}"));
+    }
 }
 
 fn taints(node: &Field<'_>) {
-    let taints = node.items("spec.taints");
-    for (index, taint) in taints.iter().enumerate() {
+    for (index, (taint, repeated)) in node
+        .keyed("spec.taints", &["key", "effect"])
+        .into_iter()
+        .enumerate()
+    {
         // The reference looks for them in the metadata.
         let taint = taint.called(&format!("metadata.taints[{index}]"));
         let [key, value, effect] = ["key", "value", "effect"].map(|field| taint.at(field));
@@ -66,10 +103,7 @@ fn taints(node: &Field<'_>) {
         if effect.required("") {
             effect.one_of(&["NoSchedule", "PreferNoSchedule", "NoExecute"]);
         }
-        let twin = |other: &Field<'_>| {
-            other.text_at("key") == key.text() && other.text_at("effect") == effect.text()
-        };
-        if taints[..index].iter().any(twin) {
+        if repeated {
             taint.duplicate_text(
                 &internal::json("Taint", taint.value),
                 "taints must be unique by key and effect pair",

@@ -1,37 +1,22 @@
 //! Validation of PersistentVolumes. (`pkg/apis/core/validation`, 1.37.)
 
+use serde_json::Value;
+
 use super::field::Field;
 use super::names::no_backsteps;
 use super::scheduling::node_selector;
-use super::volume::host_path;
+use super::volume_source::{exactly_one, iscsi_interface, shared};
 use super::{dns_label, dns_subdomain, internal};
 use crate::object::{at, remove};
 
-/// The volume sources in upstream order, with their required fields.
-const SOURCES: [(&str, &[&str]); 22] = [
-    ("hostPath", &[]),
-    ("gcePersistentDisk", &["pdName"]),
-    ("awsElasticBlockStore", &["volumeID"]),
-    ("glusterfs", &["endpoints", "path"]),
-    ("flocker", &[]),
-    ("nfs", &["server", "path"]),
-    ("rbd", &["monitors", "image"]),
-    ("quobyte", &["registry", "volume"]),
-    ("cephfs", &["monitors"]),
-    ("iscsi", &["targetPortal", "iqn"]),
-    ("cinder", &["volumeID"]),
-    ("fc", &[]),
-    ("flexVolume", &["driver"]),
-    ("azureFile", &["secretName", "shareName"]),
-    ("vsphereVolume", &["volumePath"]),
-    ("photonPersistentDisk", &["pdID"]),
-    ("portworxVolume", &["volumeID"]),
-    ("azureDisk", &["diskName", "diskURI"]),
-    ("scaleIO", &["gateway", "system", "volumeName"]),
-    ("local", &["path"]),
-    ("storageos", &["volumeName"]),
-    ("csi", &[]),
-];
+/// The volume sources, in the order in which Kubernetes looks for them.
+const SOURCES: &str = "hostPath gcePersistentDisk awsElasticBlockStore glusterfs flocker nfs rbd \
+    quobyte cephfs iscsi cinder fc flexVolume azureFile vsphereVolume photonPersistentDisk \
+    portworxVolume azureDisk scaleIO local storageos csi";
+
+/// The sources that take mount options from an annotation.
+const MOUNTABLE: &str = "gcePersistentDisk awsElasticBlockStore glusterfs nfs rbd quobyte iscsi \
+    cinder cephfs azureFile vsphereVolume azureDisk photonPersistentDisk";
 
 /// The valid access modes.
 const MODES: [&str; 4] = [
@@ -56,7 +41,7 @@ pub(crate) fn volume(volume: &Field<'_>) {
     } else if affinity.is_set() {
         node_selector(&affinity.at("required"));
     }
-    sources(&spec);
+    sources(&spec, volume.text_at("metadata.name"));
     let path = spec.text_at("hostPath.path");
     if !path.is_empty() && path.trim_matches('/').is_empty() && policy.text() == "Recycle" {
         policy.forbidden("may not be 'recycle' for a hostPath mount of '/'");
@@ -76,7 +61,18 @@ pub(crate) fn volume(volume: &Field<'_>) {
             csi.missing("has to be specified when using volumeAttributesClassName");
         }
     }
+    const OPTIONS: &str = "volume.beta.kubernetes.io/mount-options";
+    let annotations = volume.at("metadata.annotations");
+    if annotations.key(OPTIONS).is_set() && !MOUNTABLE.split(' ').any(|kind| spec.at(kind).is_set())
+    {
+        annotations
+            .at(OPTIONS)
+            .forbidden("may not specify mount options for this volume type");
+    }
     changes(&spec);
+    if attributes.changed() && !attributes.is_set() {
+        attributes.forbidden("update from non-nil value to nil is forbidden");
+    }
 }
 
 /// Checks a volume's immutable fields.
@@ -98,7 +94,9 @@ fn changes(spec: &Field<'_>) {
     }
     spec.at("volumeMode").called("volumeMode").immutable();
     let affinity = spec.at("nodeAffinity");
-    if !at(old, "nodeAffinity").is_null() && affinity.changed() {
+    if !at(old, "nodeAffinity").is_null()
+        && !same_but_for_beta_labels(affinity.before(), affinity.value)
+    {
         affinity.called("nodeAffinity").invalid_text(
             &internal::json("*VolumeNodeAffinity", affinity.value),
             "field is immutable, except for updating from beta label to GA",
@@ -136,57 +134,29 @@ fn capacity(spec: &Field<'_>) {
         }
     }
     for (_, size) in sizes {
-        let value = size.quantity().map_or(0, crate::quantity::Quantity::value);
-        if value < 0 {
-            size.invalid_as(&value.into(), "must be a valid resource quantity");
-        }
+        basic_quantity(&size);
         size.positive();
     }
 }
 
-fn sources(spec: &Field<'_>) {
-    let mut found = false;
-    for (name, needed) in SOURCES {
-        let source = spec.at(name);
-        if !source.is_set() {
-            continue;
-        }
-        if found {
-            source.forbidden("may not specify more than 1 volume type");
-            continue;
-        }
-        found = true;
-        for field in needed {
-            source.at(field).required("");
-        }
-        details(spec, name, &source);
-    }
-    if !found {
-        spec.missing("must specify a volume type");
-    }
-}
-
-/// Source-specific rules beyond the required fields.
-fn details(spec: &Field<'_>, name: &str, source: &Field<'_>) {
-    let path = source.at("path");
-    match name {
-        "hostPath" => host_path(source),
+fn sources(spec: &Field<'_>, name: &str) {
+    let iscsi = spec.at("iscsi");
+    iscsi_interface(
+        &iscsi,
+        name,
+        &iscsi.at("targetportal").of(&iscsi.value["targetPortal"]),
+    );
+    exactly_one(spec, SOURCES, &|kind, source| match kind {
         "local" => {
-            path.format(no_backsteps);
-            let affinity = spec.at("nodeAffinity");
-            if !affinity.is_set() {
-                affinity.missing("Local volume requires node affinity");
+            source.at("path").required_as(no_backsteps);
+            if !spec.at("nodeAffinity").is_set() {
+                spec.at("nodeAffinity")
+                    .missing("Local volume requires node affinity");
             }
         }
-        "nfs" if !path.text().starts_with('/') => path.invalid("must be an absolute path"),
-        "gcePersistentDisk" | "awsElasticBlockStore" => {
-            source.at("partition").between(0, 255);
-        }
-        "iscsi" => source.at("lun").between(0, 255),
-        "fc" => fibre_channel(source),
         "csi" => {
             driver_name(&source.at("driver"));
-            source.at("volumeHandle").required("");
+            source.needs(&["volumeHandle"]);
             for secret in [
                 "controllerPublish",
                 "controllerExpand",
@@ -196,24 +166,39 @@ fn details(spec: &Field<'_>, name: &str, source: &Field<'_>) {
                 secret_reference(&source.at(&format!("{secret}SecretRef")));
             }
         }
-        _ => {}
-    }
+        _ => shared(kind, source, true),
+    });
 }
 
-fn fibre_channel(source: &Field<'_>) {
-    let (targets, ids) = (source.at("targetWWNs"), source.at("wwids"));
-    match (targets.is_empty(), ids.is_empty()) {
-        (true, true) => targets.missing("must specify either targetWWNs or wwids, but not both"),
-        (false, false) => {
-            targets.invalid("targetWWNs and wwids can not be specified simultaneously");
+/// The `inlineVolumeSpec` of a VolumeAttachment.
+pub(super) fn inline(spec: &Field<'_>) {
+    let inline = |text: &str| format!("{text} in the context of inline volumes");
+    let never = inline("may not be specified");
+    let only = |field: &str, value: &str, text: &str| {
+        if spec.text_at(field) != value {
+            spec.forbids(&[field], &inline(&format!("{text} {value}")));
         }
-        _ => {}
+    };
+    spec.forbids(&["claimRef", "capacity"], &never);
+    spec.at("csi").required(&inline("has to be specified"));
+    spec.needs(&["accessModes"]);
+    access_modes(spec);
+    only("persistentVolumeReclaimPolicy", "Retain", "may only be");
+    spec.forbids(&["nodeAffinity"], &never);
+    sources(spec, "");
+    spec.forbids(&["storageClassName"], &never);
+    only(
+        "volumeMode",
+        "Filesystem",
+        "may not specify volumeMode other than",
+    );
+}
+
+/// A size must not be negative.
+pub(super) fn basic_quantity(size: &Field<'_>) {
+    if let Some(value @ ..0) = size.quantity().map(crate::quantity::Quantity::value) {
+        size.invalid_as(&value.into(), "must be a valid resource quantity");
     }
-    let lun = source.at("lun");
-    if !targets.is_empty() && !lun.is_set() {
-        lun.missing("lun is required if targetWWNs is specified");
-    }
-    lun.between(0, 255);
 }
 
 /// The name of a CSI driver.
@@ -234,5 +219,29 @@ fn secret_reference(reference: &Field<'_>) {
     }
     if reference.at("namespace").required("") {
         reference.at("namespace").format(dns_label);
+    }
+}
+
+fn same_but_for_beta_labels(old: &Value, new: &Value) -> bool {
+    let renamed = |old: &Value, new: &Value| {
+        super::warnings::BETA_LABELS
+            .iter()
+            .any(|(beta, _, stable)| old == beta && new == stable)
+    };
+    match (old, new) {
+        (Value::Array(old), Value::Array(new)) => {
+            old.len() == new.len()
+                && old
+                    .iter()
+                    .zip(new)
+                    .all(|(old, new)| same_but_for_beta_labels(old, new))
+        }
+        (Value::Object(fields), Value::Object(others)) => {
+            fields.len() == others.len()
+                && fields
+                    .iter()
+                    .all(|(key, old)| same_but_for_beta_labels(old, &new[key]))
+        }
+        _ => old == new || renamed(old, new),
     }
 }

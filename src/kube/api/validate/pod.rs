@@ -2,17 +2,34 @@
 
 use serde_json::Value;
 
-use super::container::{Pod, containers, host_network, untrimmed_image};
+use super::container::{Pod, all, containers, host_network, untrimmed_image};
 use super::field::Field;
 use super::names::{dns_label, dns_subdomain, qualified_name, search_domain};
 use super::volume::volumes;
-use super::{address, metadata, pod_update, resources, scheduling, security};
+use super::{address, annotation, env, metadata, os, pod_update, resources, scheduling, security};
 use crate::object::{at, flag, list, text};
 
 /// Checks a Pod.
 pub(crate) fn pod(pod: &Field<'_>) {
+    contents(pod);
+    if let Some(old) = pod.old {
+        return pod_update::update(pod, old);
+    }
     let spec = pod.at("spec");
-    annotations(pod, "metadata.annotations");
+    spec.forbids(&["ephemeralContainers"], "cannot be set on create");
+    if spec.at("schedulingGates").is_set() {
+        spec.forbids(
+            &["nodeName"],
+            "cannot be set until all schedulingGates have been cleared",
+        );
+    }
+    annotation::profiles(&pod.at("metadata.annotations"), &spec);
+}
+
+/// The rules that hold for both new and changed Pods.
+pub(super) fn contents(pod: &Field<'_>) {
+    let spec = pod.at("spec");
+    annotation::values(&pod.at("metadata.annotations"), &spec);
     pod_spec(&spec, text(pod.value, "metadata.name"));
     if spec.at("serviceAccountName").is_empty() {
         for volume in spec.items("volumes") {
@@ -28,19 +45,6 @@ pub(crate) fn pod(pod: &Field<'_>) {
     for group in ["containers", "initContainers"] {
         spec.items(group).iter().for_each(untrimmed_image);
     }
-    match pod.old {
-        Some(old) => pod_update::update(pod, old),
-        None => {
-            if !spec.at("ephemeralContainers").is_empty() {
-                spec.at("ephemeralContainers")
-                    .forbidden("cannot be set on create");
-            }
-            if !spec.at("nodeName").is_empty() && !spec.at("schedulingGates").is_empty() {
-                spec.at("nodeName")
-                    .forbidden("cannot be set until all schedulingGates have been cleared");
-            }
-        }
-    }
 }
 
 /// Checks the template of a workload.
@@ -50,31 +54,17 @@ pub(super) fn template(template: &Field<'_>) {
         .at("labels")
         .of(at(template.value, "metadata.labels"))
         .labels();
-    metadata::annotations(
-        &template
-            .at("annotations")
-            .of(at(template.value, "metadata.annotations")),
-    );
-    annotations(template, "annotations");
+    let annotations = template
+        .at("annotations")
+        .of(at(template.value, "metadata.annotations"));
     let spec = template.at("spec");
+    metadata::annotations(&annotations);
+    annotation::values(&annotations, &spec);
     pod_spec(&spec, "");
+    annotation::profiles(&annotations, &spec);
     if !spec.at("ephemeralContainers").is_empty() {
         spec.at("ephemeralContainers")
             .forbidden("ephemeral containers not allowed in pod template");
-    }
-}
-
-/// Checks the annotations that mean something for Pods; `path` is where errors say they
-/// are.
-fn annotations(object: &Field<'_>, path: &str) {
-    const COST: &str = "controller.kubernetes.io/pod-deletion-cost";
-    let cost = object
-        .at(&format!("{path}[{COST}]"))
-        .of(at(object.value, "metadata.annotations")
-            .get(COST)
-            .unwrap_or(&Value::Null));
-    if cost.is_set() && (cost.text().starts_with('+') || cost.text().parse::<i32>().is_err()) {
-        cost.invalid("must be a 32bit integer");
     }
 }
 
@@ -87,7 +77,7 @@ fn pod_spec(spec: &Field<'_>, name: &str) {
     resources::device_claims(spec);
     containers(spec, &pod);
     if spec.at("resources").is_set() {
-        resources::pod(&spec.at("resources"));
+        resources::pod(spec);
     }
     host_network(spec, !name.is_empty());
     words(spec);
@@ -104,15 +94,15 @@ fn pod_spec(spec: &Field<'_>, name: &str) {
     }
     scheduling::gates(spec);
     scheduling::spread(spec);
+    os::host_process(spec);
     host_users(spec);
-    names(spec);
+    hostname_override(spec);
+    spec.at("serviceAccountName").optional(dns_subdomain);
+    spec.at("nodeName").optional(dns_subdomain);
     let deadline = spec.at("activeDeadlineSeconds");
     deadline.between(1, i64::from(i32::MAX));
-    for field in ["hostname", "subdomain"] {
-        if !spec.at(field).is_empty() {
-            spec.at(field).format(dns_label);
-        }
-    }
+    spec.at("hostname").optional(dns_label);
+    spec.at("subdomain").optional(dns_label);
     scheduling::tolerations(spec);
     for alias in spec.items("hostAliases") {
         address::ip(&alias.at("ip"));
@@ -120,17 +110,15 @@ fn pod_spec(spec: &Field<'_>, name: &str) {
             host.format(dns_subdomain);
         }
     }
-    for field in ["priorityClassName", "runtimeClassName"] {
-        if !spec.at(field).is_empty() {
-            spec.at(field).format(dns_subdomain);
-        }
+    spec.at("priorityClassName").optional(dns_subdomain);
+    spec.at("runtimeClassName").optional(dns_subdomain);
+    let preemption = spec.at("preemptionPolicy");
+    if preemption.is_set() && preemption.required("") {
+        preemption.one_of(&["PreemptLowerPriority", "Never"]);
     }
-    spec.at("preemptionPolicy")
-        .one_of(&["PreemptLowerPriority", "Never"]);
-    if spec.at("os").is_set() && spec.at("os.name").required("") {
-        let system = spec.at("os").of(at(spec.value, "os.name"));
-        system.one_of(&["linux", "windows"]);
-    }
+    resources::overhead(&spec.at("overhead"));
+    os::system(spec);
+    env::file_volumes(spec);
 }
 
 fn words(spec: &Field<'_>) {
@@ -147,23 +135,17 @@ fn words(spec: &Field<'_>) {
     }
 }
 
-fn names(spec: &Field<'_>) {
-    for field in ["serviceAccountName", "nodeName"] {
-        if !spec.at(field).is_empty() {
-            spec.at(field).format(dns_subdomain);
-        }
-        let (account, old) = (
-            spec.text_at("serviceAccountName"),
-            spec.at("serviceAccount"),
-        );
-        if field == "serviceAccountName" && old.text() != account {
-            spec.at("deprecatedServiceAccount")
-                .of(old.value)
-                .invalid(&format!(
-                    "must be the same as serviceAccountName: {account:?}"
-                ));
+fn hostname_override(spec: &Field<'_>) {
+    for field in ["setHostnameAsFQDN", "hostNetwork"] {
+        if flag(spec.value, field) {
+            spec.forbids(
+                &["hostnameOverride"],
+                &format!("may not be specified when {field} is true"),
+            );
         }
     }
+    spec.at("hostnameOverride").shorter(64);
+    spec.at("hostnameOverride").optional(dns_subdomain);
 }
 
 fn dns(spec: &Field<'_>) {
@@ -220,5 +202,8 @@ fn host_users(spec: &Field<'_>) {
         if flag(spec.value, field) {
             spec.at(shown).forbidden("when `hostUsers` is false");
         }
+    }
+    for container in all(spec) {
+        container.forbids(&["volumeDevices"], "when `hostUsers` is false");
     }
 }

@@ -4,7 +4,7 @@
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
-use super::field::{Field, same};
+use super::field::Field;
 use super::qualified_name;
 use super::resources::{container_name, is_huge, is_native, resource_name};
 use crate::object::at;
@@ -36,13 +36,7 @@ pub(super) fn amount(field: &Field<'_>, name: &str) {
 /// A ResourceQuota.
 pub(crate) fn quota(quota: &Field<'_>) {
     let spec = quota.at("spec");
-    for (name, limit) in spec.entries("hard") {
-        let known = resource_name(name, &limit) && name != "storage";
-        if !known && !name.contains('/') {
-            limit.invalid_as(&name.into(), "must be a standard resource for quota");
-        }
-        amount(&limit, name);
-    }
+    amounts(&spec, "hard");
     let scopes = spec.at("scopes");
     for scope in spec.items("scopes") {
         applies(&spec, scope.text(), &scopes, &scopes);
@@ -64,6 +58,22 @@ pub(crate) fn quota(quota: &Field<'_>) {
         .is_some_and(|old| sorted(old) != sorted(scopes.value))
     {
         scopes.invalid_as(scopes.value, "field is immutable");
+    }
+}
+
+/// An update of a ResourceQuota through `status`.
+pub(crate) fn status(quota: &Field<'_>) {
+    amounts(quota, "status.hard");
+    amounts(quota, "status.used");
+}
+
+fn amounts(owner: &Field<'_>, path: &str) {
+    for (name, limit) in owner.entries(path) {
+        let known = resource_name(name, &limit) && name != "storage";
+        if !known && !name.contains('/') {
+            limit.invalid_as(&name.into(), "must be a standard resource for quota");
+        }
+        amount(&limit, name);
     }
 }
 
@@ -93,8 +103,18 @@ fn applies(spec: &Field<'_>, scope: &str, name: &Field<'_>, list: &Field<'_>) {
         }
     };
     for (resource, _) in spec.entries("hard") {
-        if !resource.contains('/') && !fits(resource) {
-            list.invalid("unsupported scope applied to resource");
+        let standard = resource != "storage"
+            && super::check(spec.value, None, &|spec| {
+                resource_name(resource, spec);
+            })
+            .is_empty();
+        if standard && !resource.contains('/') && !fits(resource) {
+            let kind = if list.value.is_array() {
+                "[s"
+            } else {
+                "ScopeSelector"
+            };
+            list.invalid_typed(kind, "unsupported scope applied to resource");
         }
     }
 }
@@ -145,8 +165,7 @@ fn scope_rule(spec: &Field<'_>, rule: &Field<'_>) {
 
 /// A LimitRange.
 pub(crate) fn limit_range(range: &Field<'_>) {
-    let limits = range.items("spec.limits");
-    for (index, limit) in limits.iter().enumerate() {
+    for (limit, repeated) in &range.keyed("spec.limits", &["type"]) {
         let kind = limit.at("type");
         let before = kind.errors();
         kind.format(qualified_name);
@@ -154,10 +173,7 @@ pub(crate) fn limit_range(range: &Field<'_>) {
         if kind.errors() == before && !kind.text().contains('/') && !standard {
             kind.invalid("must be a standard limit type or fully qualified");
         }
-        if limits[..index]
-            .iter()
-            .any(|other| same(at(other.value, "type"), kind.value))
-        {
+        if *repeated {
             kind.duplicate();
         }
         names(limit, kind.text());

@@ -1,7 +1,7 @@
 //! Validation of Roles and bindings. (`pkg/apis/rbac/validation`, 1.37.)
 
 use super::field::Field;
-use super::{dns_subdomain, internal, path_segment};
+use super::{dns_subdomain, path_segment};
 
 const GROUP: &str = "rbac.authorization.k8s.io";
 
@@ -55,11 +55,12 @@ pub(crate) fn binding(binding: &Field<'_>, namespaced: bool) {
     for subject in binding.items("subjects") {
         self::subject(&subject, namespaced);
     }
-    role.at("name").declared().required("");
     if role.changed() {
-        let shown = internal::json("RoleRef", role.value);
-        role.invalid_text(&shown, "field is immutable");
+        role.needs(&["name"]);
+    } else {
+        role.declared().needs(&["name"]);
     }
+    role.immutable_typed("RoleRef");
 }
 
 fn subject(subject: &Field<'_>, namespaced: bool) {

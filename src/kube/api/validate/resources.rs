@@ -5,7 +5,9 @@ use serde_json::Value;
 use super::field::Field;
 use super::internal;
 use super::names::{dns_label, dns_subdomain, qualified_name};
+use super::quota::amount;
 use crate::object::{list, text};
+use crate::pod_resources::of_containers;
 use crate::quantity::Quantity;
 
 /// Checks the `resources` of a container of the Pod with that spec.
@@ -16,15 +18,12 @@ pub(super) fn container(resources: &Field<'_>, pod: &Value) {
 
 /// Checks a Pod's `resourceClaims`.
 pub(super) fn device_claims(spec: &Field<'_>) {
-    let mut names = Vec::new();
-    for claim in spec.items("resourceClaims") {
+    for (claim, repeated) in spec.keyed("resourceClaims", &["name"]) {
         let name = claim.at("name");
-        if name.required("") {
-            if names.contains(&name.text()) {
-                name.duplicate();
-            }
-            name.format(dns_label);
-            names.push(name.text());
+        if repeated && !name.is_empty() {
+            name.duplicate();
+        } else {
+            name.required_as(dns_label);
         }
         let sources = ["resourceClaimName", "resourceClaimTemplateName"].map(|kind| claim.at(kind));
         let shown = || internal::json("PodResourceClaim", claim.value);
@@ -46,7 +45,11 @@ pub(super) fn device_claims(spec: &Field<'_>) {
 }
 
 /// Checks the `resources` of a Pod as a whole.
-pub(super) fn pod(resources: &Field<'_>) {
+pub(super) fn pod(spec: &Field<'_>) {
+    let resources = &spec.at("resources");
+    if spec.text_at("os.name") == "windows" {
+        return resources.forbidden("may not be set for a windows pod");
+    }
     if resources.at("claims").is_set() {
         resources
             .at("claims")
@@ -55,22 +58,56 @@ pub(super) fn pod(resources: &Field<'_>) {
     requirements(resources, |name, amount| {
         if resource_name(name, amount) && !matches!(name, "cpu" | "memory") && !is_huge(name) {
             let shown = Value::from(name);
-            amount.of(&shown).unsupported(&["cpu", "memory"]);
+            amount
+                .of(&shown)
+                .unsupported(&["cpu", "hugepages-", "memory"]);
         }
     });
+    claims(resources, spec.value);
+    for kind in ["requests", "limits"] {
+        for (name, sum) in of_containers(spec.value, kind) {
+            let own = resources.at(kind).key(&name);
+            if (kind == "requests" || is_huge(&name)) && own.quantity().is_some_and(|own| own < sum)
+            {
+                own.invalid(&format!(
+                    "must be greater than or equal to aggregate container {kind} of {sum}"
+                ));
+            }
+        }
+    }
+    for container in resources.of(spec.value).items("containers") {
+        for (name, limit) in container.entries("resources.limits") {
+            if let Some(most) = resources.at("limits").key(name).quantity()
+                && limit.quantity() > Some(most)
+            {
+                container.key(name).at("limits").invalid_as(
+                    limit.value,
+                    &format!("must be less than or equal to pod limits of {most}"),
+                );
+            }
+        }
+    }
+}
+
+/// Checks the overhead of a Pod or RuntimeClass, which is reported as if it were limits.
+pub(super) fn overhead(amounts: &Field<'_>) {
+    requirements(
+        &amounts.of(&serde_json::json!({"limits": amounts.value})),
+        container_name,
+    );
 }
 
 fn requirements(resources: &Field<'_>, name_rules: impl Fn(&str, &Field<'_>)) {
     for (name, limit) in resources.entries("limits") {
         name_rules(name, &limit);
-        amount(name, &limit);
+        amount(&limit, name);
+        whole_pages(name, &limit);
     }
-    let limits = resources.entries("limits");
+
     for (name, request) in resources.entries("requests") {
         name_rules(name, &request);
-        amount(name, &request);
-        let limit = limits.iter().find(|(other, _)| *other == name);
-        let limit = limit.and_then(|(_, limit)| limit.quantity());
+        amount(&request, name);
+        let limit = resources.at("limits").key(name).quantity();
         let strict = is_huge(name) || !is_native(name);
         let Some(wanted) = request.quantity() else {
             continue;
@@ -92,6 +129,7 @@ fn requirements(resources: &Field<'_>, name_rules: impl Fn(&str, &Field<'_>)) {
                 .missing("Limit must be set for non overcommitable resources"),
             _ => {}
         }
+        whole_pages(name, &request);
     }
     let has = |test: fn(&str) -> bool| {
         ["limits", "requests"]
@@ -171,17 +209,14 @@ pub(super) fn container_name(name: &str, amount: &Field<'_>) {
     }
 }
 
-fn amount(name: &str, amount: &Field<'_>) {
+fn whole_pages(name: &str, amount: &Field<'_>) {
     let Some(value) = amount.quantity() else {
         return;
     };
-    if value.is_negative() {
-        amount.invalid("must be greater than or equal to 0");
-    }
-    if !is_native(name) && value.milli() % 1000 != 0 {
-        amount.invalid("must be an integer");
-    }
-    let page = name.strip_prefix("hugepages-").and_then(Quantity::parse);
+
+    let page = name
+        .strip_prefix("hugepages-")
+        .map(|size| Quantity::parse(size).unwrap_or(Quantity::ZERO));
     if let Some(page) = page.map(Quantity::value)
         && (page <= 0 || value.value() % page != 0)
     {
@@ -193,10 +228,13 @@ fn amount(name: &str, amount: &Field<'_>) {
 
 /// A container's claims must refer to the Pod's `resourceClaims`.
 fn claims(resources: &Field<'_>, pod: &Value) {
-    let known: Vec<&str> = list(pod, "resourceClaims")
+    let mut known: Vec<&str> = list(pod, "resourceClaims")
         .iter()
         .map(|claim| text(claim, "name"))
+        .filter(|name| !name.is_empty())
         .collect();
+    known.sort_unstable();
+    known.dedup();
     let mut seen: Vec<(&str, &str)> = Vec::new();
     for claim in resources.items("claims") {
         let (name, request) = (claim.text_at("name"), claim.text_at("request"));
@@ -211,7 +249,9 @@ fn claims(resources: &Field<'_>, pod: &Value) {
         let same = |other: &&(&str, &str)| {
             other.0 == name && (other.1 == request || other.1.is_empty() || request.is_empty())
         };
-        if seen.iter().find(same).is_some() {
+        if !request.is_empty() && seen.contains(&(name, request)) {
+            claim.of(&format!("{name}/{request}").into()).duplicate();
+        } else if seen.iter().find(same).is_some() {
             claim.of(&shown).duplicate();
         }
         seen.push((name, request));

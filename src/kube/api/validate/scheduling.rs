@@ -38,6 +38,7 @@ pub(super) fn tolerations(spec: &Field<'_>) {
                 shown.invalid("value must be empty when `operator` is 'Exists'");
             }
             "Exists" => {}
+            "Lt" | "Gt" => operator.unsupported(&["Equal", "Exists", "Lt", "Gt"]),
             _ => operator.unsupported(&["Equal", "Exists"]),
         }
         if !effect.is_empty() {
@@ -168,8 +169,11 @@ fn label_keys(term: &Field<'_>) {
         .collect();
     for rule in list(selector, "matchExpressions") {
         let key = text(rule, "key");
-        if !known.insert(key) && wanted.contains(&Value::from(key)) {
-            term.of(at(rule, "key"))
+        if !known.insert(key)
+            && let Some(index) = wanted.iter().rposition(|other| other == key)
+        {
+            term.key(&index.to_string())
+                .of(at(rule, "key"))
                 .invalid("exists in both matchLabelKeys and labelSelector");
         }
     }

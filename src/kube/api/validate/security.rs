@@ -1,19 +1,38 @@
 //! Security contexts of Pods and containers.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use super::container::Pod;
 use super::field::Field;
 use super::internal;
 use super::names::descending_path;
+use super::os::windows_options;
 use crate::object::{at, flag};
 
 /// The maximum user or group ID.
 const IDS: i64 = i32::MAX as i64;
+
+static ALLOW_PRIVILEGED: AtomicBool = AtomicBool::new(true);
+
+/// Sets whether this process accepts privileged containers (`--allow-privileged`).
+pub fn allow_privileged(allow: bool) {
+    ALLOW_PRIVILEGED.store(allow, Ordering::Relaxed);
+}
+
+pub(super) fn privileged_allowed() -> bool {
+    ALLOW_PRIVILEGED.load(Ordering::Relaxed)
+}
 
 /// Checks the `securityContext` of a container.
 pub(super) fn container(container: &Field<'_>, pod: &Pod<'_>) {
     let context = container.at("securityContext");
     if !context.is_set() {
         return;
+    }
+    if flag(context.value, "privileged") && !privileged_allowed() {
+        context
+            .at("privileged")
+            .forbidden("disallowed by cluster policy");
     }
     context.at("runAsUser").between(0, IDS);
     context.at("runAsGroup").between(0, IDS);
@@ -42,6 +61,7 @@ pub(super) fn container(container: &Field<'_>, pod: &Pod<'_>) {
             );
         }
     }
+    windows_options(&context.at("windowsOptions"));
     app_armor(&context.at("appArmorProfile"));
 }
 
@@ -59,6 +79,7 @@ pub(super) fn pod(spec: &Field<'_>) {
         .at("fsGroupChangePolicy")
         .one_of(&["Always", "OnRootMismatch"]);
     seccomp(&context.at("seccompProfile"));
+    windows_options(&context.at("windowsOptions"));
     app_armor(&context.at("appArmorProfile"));
     context
         .at("supplementalGroupsPolicy")
@@ -113,8 +134,7 @@ fn app_armor(profile: &Field<'_>) {
 
 fn sysctls(context: &Field<'_>, spec: &Field<'_>) {
     const PATTERN: &str = "^([a-z0-9]([-_a-z0-9]*[a-z0-9])?[\\./])*[a-z0-9]([-_a-z0-9]*[a-z0-9])?$";
-    let mut seen = Vec::new();
-    for sysctl in context.items("sysctls") {
+    for (sysctl, repeated) in context.keyed("sysctls", &["name"]) {
         let name = sysctl.at("name");
         let text = name.text();
         if text.is_empty() {
@@ -123,10 +143,10 @@ fn sysctls(context: &Field<'_>, spec: &Field<'_>) {
             name.invalid(&format!(
                 "must have at most 253 characters and match regex {PATTERN}"
             ));
-        } else if seen.contains(&text) {
+        } else if repeated {
             name.duplicate();
         }
-        seen.push(text);
+
         let namespace = text.replace('/', ".");
         if flag(spec.value, "hostNetwork") && namespace.starts_with("net.") {
             name.invalid("may not be specified when 'hostNetwork' is true");

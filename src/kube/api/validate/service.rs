@@ -9,12 +9,20 @@ use super::field::Field;
 use super::names::{dns_label, dns_subdomain, qualified_name};
 use super::probe::port;
 use super::{address, internal};
-use crate::object::{at, list, text};
+use crate::object::{list, text};
 
 /// A Service.
 pub(crate) fn service(service: &Field<'_>) {
     let spec = service.at("spec");
     changes(&spec);
+    const HINTS: &str = "service.kubernetes.io/topology-aware-hints";
+    let [mode, hints] = ["service.kubernetes.io/topology-mode", HINTS]
+        .map(|key| service.at("metadata.annotations").key(key));
+    if mode.is_set() && hints.is_set() && mode.value != hints.value {
+        mode.invalid(&format!(
+            "must match annotations[{HINTS}] when both are specified"
+        ));
+    }
     let kind = spec.text_at("type");
     let headless = is_headless(spec.value);
     if kind != "ExternalName" && !headless {
@@ -54,7 +62,7 @@ fn is_headless(spec: &Value) -> bool {
 
 fn external_name(spec: &Field<'_>) {
     for field in ["clusterIPs", "ipFamilies", "ipFamilyPolicy"] {
-        if !spec.at(field).is_empty() {
+        if spec.at(field).is_set() {
             spec.at(field)
                 .forbidden("may not be set for ExternalName services");
         }
@@ -108,7 +116,7 @@ fn affinity(spec: &Field<'_>) {
     }
 }
 
-fn cluster_ips(spec: &Field<'_>) {
+pub(super) fn cluster_ips(spec: &Field<'_>) {
     let (ip, ips) = (spec.text_at("clusterIP"), spec.at("clusterIPs"));
     let all = spec.items("clusterIPs");
     match all.first() {
@@ -128,14 +136,37 @@ fn cluster_ips(spec: &Field<'_>) {
     }
     spec.at("ipFamilyPolicy")
         .one_of(&["PreferDualStack", "RequireDualStack", "SingleStack"]);
-    if all.len() > 1 && ip == "None" {
+    let errors = ips.errors();
+    let headless = all.first().is_some_and(|first| first.text() == "None");
+    if all.len() > 1 && headless {
         ips.invalid("'None' must be the first and only value");
     }
-    for ip in all.iter().filter(|ip| ip.text() != "None") {
+    for ip in &all[usize::from(headless)..] {
         address::ip(ip);
     }
+    let sound = ips.errors() == errors;
     if all.len() > 2 {
         ips.invalid("may only hold up to 2 values");
+    }
+    if headless || !sound {
+        return;
+    }
+    address::dual_stack(
+        &ips,
+        "[s",
+        &all.iter().take(2).map(Field::text).collect::<Vec<_>>(),
+    );
+    for (index, (ip, family)) in all.iter().zip(spec.items("ipFamilies")).enumerate() {
+        let other = if ip.text().contains(':') {
+            "IPv4"
+        } else {
+            "IPv6"
+        };
+        if family.text() == other {
+            ip.invalid(&format!(
+                "expected an {other} value as indicated by `ipFamilies[{index}]`"
+            ));
+        }
     }
 }
 
@@ -172,7 +203,7 @@ fn load_balancer(service: &Field<'_>, spec: &Field<'_>) {
     // The reference writes this path with a capital.
     let ranges = spec.at("LoadBalancerSourceRanges");
     let given = list(spec.value, "loadBalancerSourceRanges");
-    let annotation = at(service.value, "metadata.annotations").get(RANGES);
+    let annotation = service.at("metadata.annotations").key(RANGES);
     if !given.is_empty() {
         if !balanced {
             ranges.forbidden(ONLY);
@@ -182,10 +213,14 @@ fn load_balancer(service: &Field<'_>, spec: &Field<'_>) {
             let path = format!("LoadBalancerSourceRanges[{index}]");
             address::cidr(&spec.at(&path).of(&range), &[]);
         }
-    } else if annotation.is_some() && !balanced {
-        service
-            .at(&format!("metadata.annotations[{RANGES}]"))
-            .forbidden(ONLY);
+    } else if annotation.is_set() {
+        if !balanced {
+            annotation.forbidden(ONLY);
+        }
+        let given = annotation.text().trim();
+        for range in given.split(',').filter(|_| !given.is_empty()) {
+            address::cidr(&annotation.of(&range.trim().into()), &[]);
+        }
     }
     if spec.at("allocateLoadBalancerNodePorts").is_set() && !balanced {
         spec.at("allocateLoadBalancerNodePorts").forbidden(ONLY);
@@ -247,6 +282,14 @@ fn changes(spec: &Field<'_>) {
         let class = spec.at("loadBalancerClass");
         if class.changed() {
             class.invalid_as(class.value, "may not change once set");
+        }
+        class.optional(qualified_name);
+        let local = [old, spec.value]
+            .iter()
+            .all(|spec| spec["externalTrafficPolicy"] == "Local");
+        if local && spec.at("healthCheckNodePort").changed() {
+            spec.at("healthCheckNodePort")
+                .forbidden("field is immutable");
         }
     }
 }

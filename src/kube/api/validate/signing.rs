@@ -1,9 +1,11 @@
-//! Validation of CertificateSigningRequests. (`pkg/apis/certificates/validation`, 1.32.)
+//! Validation of CertificateSigningRequests. (`pkg/apis/certificates/validation`, 1.37.)
 
 use base64::Engine as _;
+use x509_parser::pem::Pem;
 
 use super::field::Field;
 use super::{dns_label, dns_subdomain};
+use crate::object::list;
 use crate::signing::Request;
 
 /// What a certificate may be used for.
@@ -41,20 +43,21 @@ pub(crate) fn request(request: &Field<'_>) {
         .map_err(|e| e.to_string())
         .and_then(|pem| Request::parse(&pem));
     if let Err(why) = parsed {
-        spec.at("request").invalid(&why);
+        spec.at("request").invalid_typed("*s", &why);
     }
     spec.at("usages").required("");
     let usages = spec.items("usages");
     for usage in &usages {
         usage.must_be(&USAGES);
     }
-    for (index, usage) in usages.iter().enumerate() {
-        if usages[..index]
-            .iter()
-            .any(|other| other.value == usage.value)
-        {
+    for (usage, repeated) in spec.keyed("usages", &[]) {
+        if repeated {
             usage.duplicate();
         }
+    }
+    if spec.text_at("signerName") == "kubernetes.io/legacy-unknown" {
+        spec.at("signerName")
+            .invalid("the legacy signerName is not allowed via this API version");
     }
     signer_name(&spec.at("signerName"));
     let seconds = spec.at("expirationSeconds");
@@ -64,14 +67,11 @@ pub(crate) fn request(request: &Field<'_>) {
 }
 
 /// A domain and a path, such as `example.com/signer`.
-fn signer_name(name: &Field<'_>) {
+pub(super) fn signer_name(name: &Field<'_>) {
     if !name.required("") {
         return;
     }
-    if name.text() == "kubernetes.io/legacy-unknown" {
-        name.invalid("the legacy signerName is not allowed via this API version");
-        return;
-    }
+
     let Some((domain, path)) = name
         .text()
         .split_once('/')
@@ -82,12 +82,14 @@ fn signer_name(name: &Field<'_>) {
         );
         return;
     };
+    name.of(&domain.into()).shorter(253);
     labels(name, domain, dns_label);
     if !domain.contains('.') {
         let why = "should be a domain with at least two segments separated by dots";
         name.invalid_as(&domain.into(), why);
     }
     labels(name, path, dns_subdomain);
+    name.shorter(571);
 }
 
 /// Reports the first invalid label in one part of the name.
@@ -98,6 +100,107 @@ fn labels(name: &Field<'_>, part: &str, format: fn(&str) -> Vec<String>) {
         let why = format!("validating label {label:?}: {problem}");
         name.invalid_as(&part.into(), &why);
     }
+}
+
+/// An update through `approval`.
+pub(crate) fn approval(request: &Field<'_>) {
+    let conditions = request.at("status.conditions");
+    let mut decision = None;
+    for (condition, repeated) in request.keyed("status.conditions", &["type"]) {
+        let (kind, status) = (condition.at("type"), condition.at("status"));
+        kind.required("");
+        if status.required("") {
+            status.one_of(if FINAL.contains(&kind.text()) {
+                &["True"]
+            } else {
+                &["False", "True", "Unknown"]
+            });
+        }
+        if FINAL[..2].contains(&kind.text()) && *decision.get_or_insert(kind.text()) != kind.text()
+        {
+            let [a, b] =
+                ["Approved", "Denied"].map(|kind| format!(r#"conditions[{{"type": "{kind}"}}]"#));
+            conditions.declared().invalid_as(
+                &format!("{{{a}, {b}}}").into(),
+                &format!("must specify at most one of: `{a}`, `{b}`"),
+            );
+        }
+        if repeated {
+            kind.duplicate();
+        }
+    }
+    let certificate = request.at("status.certificate");
+    if certificate.changed()
+        && certificate.is_set()
+        && let Err(why) = certificates(certificate.text())
+    {
+        certificate.invalid_as(&"<certificate data>".into(), &why);
+    }
+    for kind in FINAL.iter().filter(|kind| growth(request, kind).is_lt()) {
+        conditions.forbidden(&format!(
+            "updates may not remove a condition of type {kind:?}"
+        ));
+    }
+}
+
+/// An update through `status`.
+pub(crate) fn status(request: &Field<'_>) {
+    approval(request);
+    for kind in FINAL[..2]
+        .iter()
+        .filter(|kind| growth(request, kind).is_gt())
+    {
+        request
+            .at("status.conditions")
+            .forbidden(&format!("updates may not add a condition of type {kind:?}"));
+    }
+    let certificate = request.at("status.certificate");
+    if certificate.changed() && !certificate.before().is_null() {
+        certificate.forbidden("updates may not modify existing certificate content");
+    }
+}
+
+/// The conditions that can't be taken back.
+const FINAL: [&str; 3] = ["Approved", "Denied", "Failed"];
+
+/// Whether there are more or fewer conditions of a type than before.
+fn growth(request: &Field<'_>, kind: &str) -> std::cmp::Ordering {
+    let count = |object| {
+        list(object, "status.conditions")
+            .iter()
+            .filter(|condition| condition["type"] == kind)
+            .count()
+    };
+    count(request.value).cmp(&count(request.before()))
+}
+
+/// The PEM blocks in a base64 field.
+pub(super) fn pem_blocks(encoded: &str) -> Vec<Pem> {
+    let bytes = base64::engine::general_purpose::STANDARD
+        .decode(encoded)
+        .unwrap_or_default();
+    Pem::iter_from_buffer(&bytes)
+        .map_while(Result::ok)
+        .collect()
+}
+
+fn certificates(encoded: &str) -> Result<(), String> {
+    let blocks = pem_blocks(encoded);
+    blocks
+        .first()
+        .ok_or("must contain at least one CERTIFICATE PEM block")?;
+    for block in blocks {
+        if block.label != "CERTIFICATE" {
+            return Err(format!(
+                "only CERTIFICATE PEM blocks are allowed, found {:?}",
+                block.label
+            ));
+        }
+        block
+            .parse_x509()
+            .map_err(|_| "x509: malformed certificate")?;
+    }
+    Ok(())
 }
 
 #[cfg(test)]
@@ -113,8 +216,7 @@ mod tests {
         let mut object = json!({"spec": {"request": text, "usages": ["client auth"],
             "signerName": "kubernetes.io/kube-apiserver-client"}});
         change(&mut object["spec"]);
-        let mut errors = Vec::new();
-        crate::validate::field::check(&object, None, &mut errors, request);
+        let errors = crate::validate::check(&object, None, &request);
         errors.iter().map(ToString::to_string).collect()
     }
 

@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use super::field::{Field, same};
+use super::field::Field;
 use super::persistent_volume::driver_name;
 use super::{dns_subdomain, internal, qualified_name};
 use crate::object::{at, list, remove, text};
@@ -21,25 +21,17 @@ pub(crate) fn class(class: &Field<'_>) {
         let lower = provisioner.text().to_lowercase();
         provisioner.of(&lower.into()).format(qualified_name);
     }
-    if class
-        .entries("parameters")
-        .iter()
-        .any(|(key, _)| key.is_empty())
-    {
-        class.at("parameters").invalid("field can not be empty.");
-    }
+    parameters(class);
     if !class.at("reclaimPolicy").is_empty() {
         class.at("reclaimPolicy").one_of(&["Delete", "Retain"]);
     }
     class
         .at("volumeBindingMode")
         .one_of(&["Immediate", "WaitForFirstConsumer"]);
-    let terms = class.items("allowedTopologies");
-    for (index, term) in terms.iter().enumerate() {
+    for (term, repeated) in &class.keyed("allowedTopologies", &[]) {
         topology(term);
         let rules = term.at("matchLabelExpressions");
-        let twin = |other: &Field<'_>| same(other.value, term.value);
-        if rules.is_empty() || terms[..index].iter().any(twin) {
+        if rules.is_empty() || *repeated {
             rules.duplicate_text("\"\"", "");
         }
     }
@@ -49,24 +41,61 @@ pub(crate) fn class(class: &Field<'_>) {
 }
 
 fn topology(term: &Field<'_>) {
-    let rules = term.items("matchLabelExpressions");
-    for (index, rule) in rules.iter().enumerate() {
-        let values = rule.items("values");
-        rule.at("values").required("");
-        for (at, value) in values.iter().enumerate() {
-            if values[..at].iter().any(|other| other.value == value.value) {
+    for (rule, repeated) in term.keyed("matchLabelExpressions", &["key"]) {
+        rule.needs(&["values"]);
+        for (value, repeated) in rule.keyed("values", &[]) {
+            if repeated {
                 value.duplicate();
             }
         }
-        let key = rule.at("key");
-        key.format(qualified_name);
-        if rules[..index]
-            .iter()
-            .any(|other| other.text_at("key") == key.text())
-        {
-            key.duplicate();
+        rule.at("key").format(qualified_name);
+        if repeated {
+            rule.at("key").duplicate();
         }
     }
+}
+
+fn parameters(class: &Field<'_>) {
+    let parameters = class.at("parameters");
+    if class.entries("parameters").len() > 512 {
+        return parameters.too_long(512);
+    }
+    if parameters.key("").is_set() {
+        parameters.invalid_as(&"".into(), "field can not be empty.");
+    }
+    total_size(&parameters);
+}
+
+/// Limits the total size of a map's keys and values.
+pub(super) fn total_size(map: &Field<'_>) {
+    const MAX_BYTES: usize = 256 * 1024;
+    let entries = map.value.as_object().into_iter().flatten();
+    if entries
+        .map(|(key, value)| key.len() + value.as_str().map_or(0, str::len))
+        .sum::<usize>()
+        > MAX_BYTES
+    {
+        map.too_long(MAX_BYTES);
+    }
+}
+
+/// A VolumeAttributesClass.
+pub(crate) fn attributes_class(class: &Field<'_>) {
+    for field in ["driverName", "parameters"] {
+        if class.at(field).changed() {
+            class
+                .at(field)
+                .forbidden(&format!("updates to {field} are forbidden."));
+        }
+    }
+    class
+        .at("driverName")
+        .of(&class.text_at("driverName").to_lowercase().into())
+        .required_as(qualified_name);
+    parameters(class);
+    class
+        .at("parameters")
+        .required("must contain at least one key/value pair");
 }
 
 /// A CSIDriver.
@@ -74,14 +103,9 @@ pub(crate) fn driver(driver: &Field<'_>) {
     let spec = driver.at("spec");
     spec.at("fsGroupPolicy")
         .one_of(&["File", "None", "ReadWriteOnceWithFSType"]);
-    let requests = spec.items("tokenRequests");
-    for (index, request) in requests.iter().enumerate() {
+    for (request, repeated) in spec.keyed("tokenRequests", &["audience"]) {
         let audience = request.at("audience");
-        let before = &requests[..index];
-        if before
-            .iter()
-            .any(|other| other.text_at("audience") == audience.text())
-        {
+        if repeated {
             audience.duplicate();
             continue;
         }
@@ -99,6 +123,15 @@ pub(crate) fn driver(driver: &Field<'_>) {
         let list = spec.at("volumeLifecycleModes").of(mode.value);
         list.must_be(&["Persistent", "Ephemeral"]);
     }
+    let period = spec.at("nodeAllocatableUpdatePeriodSeconds");
+    if period.value.as_i64().is_some_and(|seconds| seconds < 10) {
+        period.invalid("must be greater than or equal to 10 seconds");
+    }
+    let in_secrets = spec.at("serviceAccountTokenInSecrets");
+    if in_secrets.is_set() && spec.at("tokenRequests").is_empty() {
+        in_secrets
+            .invalid("serviceAccountTokenInSecrets is set but no tokenRequests are specified");
+    }
     let attach = spec.at("attachRequired");
     attach.called("spec.attachedRequired").immutable();
     spec.at("volumeLifecycleModes").immutable();
@@ -107,25 +140,20 @@ pub(crate) fn driver(driver: &Field<'_>) {
 /// A CSINode.
 pub(crate) fn node(node: &Field<'_>) {
     let drivers = node.items("spec.drivers");
-    for (index, driver) in drivers.iter().enumerate() {
+    for (driver, repeated) in node.keyed("spec.drivers", &["name"]) {
         let (name, id) = (driver.at("name"), driver.at("nodeID"));
         driver_name(&name);
         if id.required("") && id.text().len() > 256 {
             id.invalid("must be 256 characters or less");
         }
         driver.at("allocatable.count").at_least(0);
-        let before = &drivers[..index];
-        if before
-            .iter()
-            .any(|other| other.text_at("name") == name.text())
-        {
+        if repeated {
             name.duplicate();
         }
-        let keys = driver.items("topologyKeys");
-        for (index, key) in keys.iter().enumerate() {
+        for (key, repeated) in driver.keyed("topologyKeys", &[]) {
             // The reference names the driver, not the key.
             driver.of(key.value).required("");
-            if keys[..index].iter().any(|other| other.value == key.value) {
+            if repeated {
                 driver.of(key.value).duplicate();
             }
             driver.of(key.value).format(qualified_name);
@@ -153,7 +181,9 @@ pub(crate) fn capacity(capacity: &Field<'_>) {
     capacity.at("nodeTopology").selector();
     capacity.at("storageClassName").format(dns_subdomain);
     capacity.at("capacity").not_negative();
-    capacity.at("nodeTopology").immutable();
+    capacity
+        .at("nodeTopology")
+        .immutable_typed("*LabelSelector");
     capacity.at("storageClassName").immutable();
 }
 
@@ -161,6 +191,9 @@ pub(crate) fn capacity(capacity: &Field<'_>) {
 pub(crate) fn attachment(attachment: &Field<'_>) {
     let spec = attachment.at("spec");
     let (source, attacher) = (spec.at("source"), spec.at("attacher"));
+    if spec.changed() {
+        driver_name(&attacher);
+    }
     let volume = source.at("persistentVolumeName");
     match (
         volume.is_set(),
@@ -174,14 +207,13 @@ pub(crate) fn attachment(attachment: &Field<'_>) {
         (true, true) => {
             volume.required("must specify non empty persistentVolumeName");
         }
-        (false, false) => {}
+        (false, false) => super::persistent_volume::inline(&source.at("inlineVolumeSpec")),
     }
     spec.at("nodeName").format(dns_subdomain);
     if volume.is_set() {
         volume.format(dns_subdomain);
     }
     if spec.changed() {
-        attacher.required("");
         spec.declared().immutable();
     } else if attacher.declared().required("") {
         // The usual rule, except that upper case is allowed.
@@ -194,5 +226,11 @@ pub(crate) fn attachment(attachment: &Field<'_>) {
             });
             texts.collect::<Vec<_>>()
         });
+        if attacher.text().chars().count() > 63 {
+            attacher.declared().add_text(
+                "FieldValueTooLong",
+                "Too long: may not be more than 63 characters".to_owned(),
+            );
+        }
     }
 }

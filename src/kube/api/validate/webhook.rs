@@ -6,15 +6,18 @@ use super::{dns_1035_label, dns_subdomain, qualified_name};
 
 /// A ValidatingWebhookConfiguration or a MutatingWebhookConfiguration.
 pub(crate) fn configuration(configuration: &Field<'_>) {
-    let hooks = configuration.items("webhooks");
-    for (index, hook) in hooks.iter().enumerate() {
+    for (hook, repeated) in &configuration.keyed("webhooks", &["name"]) {
         webhook(hook);
         review_versions(hook);
         let name = hook.at("name");
-        let twin = |other: &Field<'_>| other.text_at("name") == name.text();
-        if !name.is_empty() && hooks[..index].iter().any(twin) {
+        if !name.is_empty() && *repeated {
             name.duplicate();
         }
+    }
+    const RESERVED: &str = "names ending with \".static.k8s.io\" are reserved for static manifest-based configurations and cannot be managed via the API";
+    let name = configuration.at("metadata.name");
+    if name.old.is_none() && name.text().ends_with(".static.k8s.io") {
+        name.invalid(RESERVED);
     }
 }
 
@@ -53,9 +56,9 @@ fn webhook(hook: &Field<'_>) {
         (false, true) => service(&client.at("service")),
         _ => client.missing("exactly one of url or service is required"),
     }
-    let conditions = hook.items("matchConditions");
+
     hook.at("matchConditions").at_most_items(64);
-    for (index, condition) in conditions.iter().enumerate() {
+    for (condition, repeated) in hook.keyed("matchConditions", &["name"]) {
         let name = condition.at("name");
         if condition.text_at("expression").trim().is_empty() {
             condition.at("expression").missing("");
@@ -63,8 +66,7 @@ fn webhook(hook: &Field<'_>) {
         if name.required("") {
             name.format(qualified_name);
         }
-        let twin = |other: &Field<'_>| other.text_at("name") == name.text();
-        if !name.is_empty() && conditions[..index].iter().any(twin) {
+        if !name.is_empty() && repeated {
             name.duplicate();
         }
     }
@@ -148,11 +150,8 @@ fn review_versions(hook: &Field<'_>) {
     if !list.required("must specify one of v1, v1beta1") {
         return;
     }
-    for (index, version) in versions.iter().enumerate() {
-        if versions[..index]
-            .iter()
-            .any(|other| other.value == version.value)
-        {
+    for (version, repeated) in hook.keyed("admissionReviewVersions", &[]) {
+        if repeated {
             version.invalid("duplicate version");
         } else {
             version.format(dns_1035_label);

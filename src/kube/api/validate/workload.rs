@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use super::field::{Field, same};
+use super::field::Field;
 use super::format::{NO_PERCENT, percent};
 use super::names::dns_label;
 use super::{claim, internal, pod};
@@ -131,11 +131,11 @@ pub(crate) fn stateful_set(set: &Field<'_>) {
     // names.
     let whole = with_claims(spec.value);
     selected(&spec.of(&whole), "statefulset", "StatefulSet");
-    if let Some(old) = spec.old
-        && !same(&fixed(old), &fixed(spec.value))
-    {
-        spec.forbidden("updates to statefulset spec for fields other than 'replicas', 'ordinals', 'template', 'updateStrategy', 'revisionHistoryLimit', 'persistentVolumeClaimRetentionPolicy' and 'minReadySeconds' are forbidden");
-    }
+    fixed_selector(&spec.at("selector"));
+    spec.at("volumeClaimTemplates")
+        .immutable_typed("[PersistentVolumeClaim");
+    service.immutable_typed("s");
+    policy.immutable();
 }
 
 fn stateful_update(strategy: &Field<'_>) {
@@ -187,23 +187,6 @@ fn with_claims(spec: &Value) -> Value {
         remove(&mut whole, "template.spec.subdomain");
     }
     whole
-}
-
-/// The immutable part of a StatefulSet's spec.
-fn fixed(spec: &Value) -> Value {
-    let mut fixed = spec.clone();
-    for field in [
-        "replicas",
-        "ordinals",
-        "template",
-        "updateStrategy",
-        "revisionHistoryLimit",
-        "persistentVolumeClaimRetentionPolicy",
-        "minReadySeconds",
-    ] {
-        remove(&mut fixed, field);
-    }
-    fixed
 }
 
 /// Requires a non-empty selector and a matching template. `kind` and `runner` are the owner's names
@@ -313,5 +296,17 @@ fn is_zero(field: &Field<'_>) -> bool {
             number.or_else(|| text.parse().ok()).unwrap_or(0) == 0
         }
         value => value.as_i64().unwrap_or(0) == 0,
+    }
+}
+
+/// A ControllerRevision.
+pub(crate) fn revision(revision: &Field<'_>) {
+    revision.at("revision").at_least(0);
+    let data = revision.at("data");
+    match data.value {
+        _ if revision.old.is_some() => data.immutable(),
+        Value::Null => data.missing("data is mandatory"),
+        Value::Object(_) => {}
+        _ => data.missing("data must be a valid JSON object"),
     }
 }

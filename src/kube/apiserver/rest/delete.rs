@@ -6,39 +6,69 @@ use kube_api::resources::{self, Resource};
 use serde_json::{Value, json};
 
 use super::options::{self, is_dry};
-use super::{Answer, Context, Selection, formatted};
-use crate::app::stored;
+use super::{Answer, Context, formatted};
 use crate::etcd::Written;
 use crate::status::{self, Failure};
 
+const ORPHAN: &str = "orphan";
+const FOREGROUND: &str = "foregroundDeletion";
+
 /// DELETE of one object.
 pub async fn delete(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
-    let options = options::deletion(context, bytes)?;
+    let options = read_options(context, resource, bytes)?;
     let (namespace, name) = (&context.info.namespace, &context.info.name);
     let (object, gone) = delete_one(context, resource, namespace, name, &options).await?;
-    if gone && !resource.is(&resources::PODS) {
+    if gone && !returns_deleted_object(resource) {
         let status = status::deleted(resource, name, object::uid(&object));
         return Ok(formatted(200, &status, context.accept.yaml));
     }
-    context.object(resource, 200, &object)
+    let accepted = !gone && options["orphanDependents"] == false;
+    context.object(resource, if accepted { 202 } else { 200 }, &object)
 }
 
-/// The grace period in seconds; `None` for kinds that are deleted immediately.
-fn grace(resource: &Resource, object: &Value, options: &Value) -> Option<i64> {
-    if !resource.is(&resources::PODS) {
-        return None;
+/// DELETE of a collection. It responds with the objects as they were before.
+pub async fn delete_collection(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
+    let (items, metadata) = super::list::select(context, resource).await?;
+    let options = read_options(context, resource, bytes)?;
+    for item in &items {
+        let (namespace, name) = (object::namespace(item), object::name(item));
+        match delete_one(context, resource, namespace, name, &options).await {
+            Err(failure) if failure.code != 404 => return Err(failure),
+            _ => {}
+        }
     }
-    let wanted = object::int(options, "gracePeriodSeconds")
-        .or_else(|| object::int(object, "spec.terminationGracePeriodSeconds"))
-        .unwrap_or(30)
-        .max(0);
-    let unscheduled = object::text(object, "spec.nodeName").is_empty();
-    let finished = matches!(object::text(object, "status.phase"), "Failed" | "Succeeded");
-    if unscheduled || finished {
-        Some(0)
-    } else {
-        Some(wanted)
+    context.list(resource, &items, metadata)
+}
+
+fn read_options(context: &Context, resource: &Resource, bytes: &[u8]) -> Result<Value, Failure> {
+    let options = options::deletion(context, bytes)?;
+    if resource.is(&resources::JOBS) && policy(&options).is_empty() {
+        let warning = "child pods are preserved by default when jobs are deleted; set \
+            propagationPolicy=Background to remove them or set propagationPolicy=Orphan to \
+            suppress this warning";
+        context.notes.warn(warning.to_owned());
     }
+    Ok(options)
+}
+
+/// The other kinds respond with a `Status`.
+fn returns_deleted_object(resource: &Resource) -> bool {
+    [
+        &resources::CSI_DRIVERS,
+        &resources::CSI_NODES,
+        &resources::NAMESPACES,
+        &resources::PERSISTENT_VOLUME_CLAIMS,
+        &resources::PERSISTENT_VOLUMES,
+        &resources::POD_TEMPLATES,
+        &resources::PODS,
+        &resources::RESOURCE_QUOTAS,
+        &resources::SERVICE_ACCOUNTS,
+        &resources::SERVICES,
+        &resources::STORAGE_CLASSES,
+        &resources::VOLUME_ATTACHMENTS,
+    ]
+    .iter()
+    .any(|kind| resource.is(kind))
 }
 
 /// Deletes one object. The flag is true if it is gone, and false if it is terminating.
@@ -49,126 +79,127 @@ pub async fn delete_one(
     name: &str,
     options: &Value,
 ) -> Result<(Value, bool), Failure> {
-    let key = resource.key(namespace, name);
-    for _ in 0..10 {
-        let Some((old, revision)) = context.app.read(resource, namespace, name).await? else {
+    let app = &context.app;
+    loop {
+        let Some((old, revision)) = app.read(resource, namespace, name).await? else {
             return Err(Failure::not_found(resource, name));
         };
         preconditions(resource, &old, options)?;
         protected(resource, name)?;
+        super::admission::delete(context, resource, &old, is_dry(options)).await?;
+        let Some(seconds) = grace_seconds(resource, &old, options) else {
+            return Ok((old, false));
+        };
         let mut new = old.clone();
-        let finalizers = finalizers(resource, &old, options);
-        if finalizers.is_empty() {
-            object::remove(&mut new, "metadata.finalizers");
-        } else {
-            set(&mut new, "metadata.finalizers", json!(finalizers));
+        set_finalizers(resource, &mut new, options);
+        let held = ["metadata.finalizers", "spec.finalizers"]
+            .iter()
+            .any(|path| !object::list(&new, path).is_empty());
+        let gone = !held && seconds == 0;
+        if !gone || resource.is(&resources::PODS) {
+            mark(resource, &mut new, seconds);
         }
-        let grace = grace(resource, &old, options);
-        let waits = !finalizers.is_empty()
-            || !object::list(&old, "spec.finalizers").is_empty()
-            || grace.is_some_and(|seconds| seconds > 0);
-        if !waits {
-            if is_dry(options) {
-                return Ok((old, true));
+        if is_dry(options) {
+            return Ok((new, gone));
+        }
+        if !gone {
+            if new == old || app.write(resource, &mut new, revision).await? {
+                return Ok((new, false));
             }
-            match context.app.etcd.delete(&key, revision).await? {
-                Written::Done(revision) => {
-                    let mut last = old;
-                    set(
-                        &mut last,
-                        "metadata.resourceVersion",
-                        json!(revision.to_string()),
-                    );
-                    if grace.is_some() {
-                        stamp(&mut last, 0);
-                    }
-                    return Ok((last, true));
-                }
-                Written::Lost => continue,
-            }
-        }
-        let seconds = grace.unwrap_or(0);
-        let before = object::int(&old, "metadata.deletionGracePeriodSeconds");
-        if !object::deleting(&old) {
-            stamp(&mut new, seconds);
-            if object::int(&new, "metadata.generation").is_some() {
-                let generation = object::int(&new, "metadata.generation").unwrap_or(0) + 1;
-                set(&mut new, "metadata.generation", json!(generation));
-            }
-        } else if before.is_some_and(|before| seconds < before) {
-            // The grace period can be shortened but never extended.
-            stamp(&mut new, seconds);
-        }
-        if resource.is(&resources::NAMESPACES) {
-            set(&mut new, "status.phase", json!("Terminating"));
-        }
-        if new == old || is_dry(options) {
-            return Ok((new, false));
-        }
-        if let Written::Done(revision) = context
-            .app
+        } else if let Written::Done(revision) = app
             .etcd
-            .put(&key, stored(&new), revision, 0)
+            .delete(&resource.key(namespace, name), revision)
             .await?
         {
             set(
                 &mut new,
                 "metadata.resourceVersion",
-                json!(revision.to_string()),
+                revision.to_string().into(),
             );
-            return Ok((new, false));
+            return Ok((new, true));
         }
     }
-    Err(Failure::modified(resource, name))
 }
 
-fn stamp(object: &mut Value, seconds: i64) {
-    let end = kube_api::time::rfc3339(now() + seconds);
-    set(object, "metadata.deletionTimestamp", json!(end));
+/// The grace period; `None` if one is running that this request doesn't shorten.
+fn grace_seconds(resource: &Resource, object: &Value, options: &Value) -> Option<i64> {
+    let wanted = object::int(options, "gracePeriodSeconds")
+        .map(|seconds| if seconds < 0 { 1 } else { seconds });
+    let running = !object::text(object, "spec.nodeName").is_empty()
+        && !matches!(object::text(object, "status.phase"), "Failed" | "Succeeded");
+    match object::int(object, "metadata.deletionGracePeriodSeconds") {
+        Some(current @ 1..) => wanted.filter(|wanted| *wanted < current),
+        None if running && resource.is(&resources::PODS) => {
+            let default = object::int(object, "spec.terminationGracePeriodSeconds");
+            Some(wanted.or(default).unwrap_or(0).clamp(0, i32::MAX.into()))
+        }
+        _ => Some(0),
+    }
+}
+
+/// Marks an object as terminating. A shortened grace period counts from the first deletion.
+fn mark(resource: &Resource, object: &mut Value, seconds: i64) {
+    let previous = object::int(object, "metadata.deletionGracePeriodSeconds").unwrap_or(0);
+    let end = match kube_api::time::parse(object::text(object, "metadata.deletionTimestamp")) {
+        Some(_) if previous == 0 => return,
+        Some(end) => end.saturating_sub(previous - seconds).max(now()),
+        None => {
+            if let Some(generation) = object::int(object, "metadata.generation") {
+                set(
+                    object,
+                    "metadata.generation",
+                    generation.saturating_add(1).into(),
+                );
+            }
+            now() + seconds
+        }
+    };
     set(
         object,
-        "metadata.deletionGracePeriodSeconds",
-        json!(seconds),
+        "metadata.deletionTimestamp",
+        kube_api::time::rfc3339(end).into(),
     );
+    if resource.is(&resources::NAMESPACES) {
+        set(object, "status.phase", json!("Terminating"));
+    } else {
+        set(
+            object,
+            "metadata.deletionGracePeriodSeconds",
+            seconds.into(),
+        );
+    }
 }
 
 fn preconditions(resource: &Resource, old: &Value, options: &Value) -> Result<(), Failure> {
-    let name = object::name(old);
-    let uid = object::text(options, "preconditions.uid");
-    if !uid.is_empty() && uid != object::uid(old) {
-        return Err(Failure::conflict(
-            resource,
-            name,
-            &format!(
-                "Precondition failed: UID in precondition: {uid}, UID in object meta: {}",
-                object::uid(old)
-            ),
-        ));
-    }
-    let version = object::text(options, "preconditions.resourceVersion");
-    if !version.is_empty() && version != object::resource_version(old) {
-        return Err(Failure::conflict(
-            resource,
-            name,
-            &format!(
-                "Precondition failed: ResourceVersion in precondition: {version}, ResourceVersion in object meta: {}",
-                object::resource_version(old)
-            ),
-        ));
+    for (field, title, guess) in [
+        ("uid", "UID", "deleted and then recreated"),
+        ("resourceVersion", "ResourceVersion", "modified"),
+    ] {
+        let (name, found) = (object::name(old), object::text(&old["metadata"], field));
+        let wanted = options["preconditions"][field].as_str().unwrap_or(found);
+        if wanted == found {
+            continue;
+        }
+        if resource.is(&resources::NAMESPACES) {
+            let why = format!(
+                "Precondition failed: {title} in precondition: {wanted}, {title} in object meta: {found}"
+            );
+            return Err(Failure::conflict(resource, name, &why));
+        }
+        let message = format!(
+            "Operation cannot be fulfilled on {} \"{name}\": the {title} in the precondition \
+             ({wanted}) does not match the {title} in record ({found}). The object might have been \
+             {guess}",
+            resource.qualified_kind()
+        );
+        let details = status::kind_details(&resource.group, &resource.kind, name);
+        return Err(Failure::new(409, "Conflict", message).with_details(details));
     }
     Ok(())
 }
 
 /// Rejects the deletion of protected system objects.
 fn protected(resource: &Resource, name: &str) -> Result<(), Failure> {
-    let forever = ["default", "kube-system", "kube-public"];
-    if resource.is(&resources::NAMESPACES) && forever.contains(&name) {
-        return Err(Failure::forbidden(
-            resource,
-            name,
-            "this namespace may not be deleted",
-        ));
-    }
     let system = ["system-cluster-critical", "system-node-critical"];
     if resource.is(&resources::PRIORITY_CLASSES) && system.contains(&name) {
         return Err(Failure::forbidden(
@@ -180,46 +211,35 @@ fn protected(resource: &Resource, name: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The finalizers that the propagation policy asks for, on top of the object's own.
-fn finalizers(_resource: &Resource, old: &Value, options: &Value) -> Vec<String> {
-    let mut finalizers: Vec<String> = object::list(old, "metadata.finalizers")
-        .iter()
-        .filter_map(Value::as_str)
-        .map(str::to_string)
-        .collect();
-    let policy = match object::text(options, "propagationPolicy") {
-        "" if object::flag(options, "orphanDependents") => "Orphan",
-        policy => policy,
-    };
-    let wanted = match policy {
-        "Orphan" => "orphan",
-        "Foreground" => "foregroundDeletion",
-        "Background" => "",
-        _ => return finalizers,
-    };
-    finalizers.retain(|f| !matches!(f.as_str(), "orphan" | "foregroundDeletion"));
-    if !wanted.is_empty() {
-        finalizers.push(wanted.to_string());
+/// The propagation policy; empty if the options have none.
+fn policy(options: &Value) -> &str {
+    match options["orphanDependents"].as_bool() {
+        Some(true) => "Orphan",
+        Some(false) => "Background",
+        None => object::text(options, "propagationPolicy"),
     }
-    finalizers
 }
 
-/// DELETE of a collection.
-pub async fn delete_collection(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
-    let options = options::deletion(context, bytes)?;
-    let selection = Selection::from(context, resource)?;
-    let cache = context.app.fresh(resource).await?;
-    let listed = cache.list(&resource.key_prefix(&context.info.namespace));
-    let mut items = Vec::new();
-    for item in listed.items.iter().filter(|item| selection.matches(item)) {
-        let (namespace, name) = (object::namespace(item), object::name(item));
-        match delete_one(context, resource, namespace, name, &options).await {
-            Ok((object, _)) => items.push(object),
-            Err(failure) if failure.code == 404 => {}
-            Err(failure) => return Err(failure),
-        }
+/// Sets the finalizer that tells the garbage collector what to do with the dependents.
+fn set_finalizers(resource: &Resource, object: &mut Value, options: &Value) {
+    let mut finalizers = object::list(object, "metadata.finalizers").to_vec();
+    let is_policy = |finalizer: &Value| finalizer == ORPHAN || finalizer == FOREGROUND;
+    let orphans_by_default =
+        resource.is(&resources::JOBS) || resource.is(&resources::REPLICATION_CONTROLLERS);
+    let wanted = match policy(options) {
+        // Events have no dependents.
+        _ if resource.expires => None,
+        "" if finalizers.iter().any(is_policy) => return,
+        "" => orphans_by_default.then_some(ORPHAN),
+        "Orphan" => Some(ORPHAN),
+        "Foreground" => Some(FOREGROUND),
+        _ => None,
+    };
+    finalizers.retain(|finalizer| !is_policy(finalizer));
+    finalizers.extend(wanted.map(Value::from));
+    if finalizers.is_empty() {
+        object::remove(object, "metadata.finalizers");
+    } else {
+        set(object, "metadata.finalizers", finalizers.into());
     }
-    let list = json!({"kind": format!("{}List", resource.kind), "apiVersion": resource.api_version(),
-        "metadata": {"resourceVersion": listed.revision.to_string()}, "items": items});
-    Ok(formatted(200, &list, context.accept.yaml))
 }

@@ -1,49 +1,61 @@
 //! API discovery: `/api`, `/apis`, resource lists, and the aggregated form.
 
+use base64::{Engine as _, engine::general_purpose::STANDARD};
 use http::{HeaderMap, Response};
 use kube_api::resources::{Registry, discovery};
 use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
 
 use super::{Answer, Body, Context, json_response};
+use crate::request::{Accept, MEDIA_TYPES};
 use crate::status::Failure;
 
-/// Whether the client asks for aggregated discovery, and in which version.
-fn aggregated(headers: &HeaderMap) -> Option<&'static str> {
-    let accept = headers.get("accept").and_then(|v| v.to_str().ok())?;
-    accept.split(',').find_map(|range| {
-        if !range.contains("as=APIGroupDiscoveryList") {
-            return None;
-        }
-        if range.contains("v=v2beta1") {
-            Some("v2beta1")
-        } else if range.contains("v=v2") {
-            Some("v2")
-        } else {
-            None
-        }
+const AGGREGATED: &str = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList";
+
+/// Whether the client asks for aggregated discovery.
+fn aggregated(headers: &HeaderMap) -> bool {
+    let accept = headers.get("accept").and_then(|v| v.to_str().ok());
+    accept.unwrap_or("").split(',').any(|range| {
+        AGGREGATED
+            .split(';')
+            .all(|wanted| range.split(';').any(|part| part.trim() == wanted))
     })
 }
 
-fn aggregated_response(
-    registry: &Registry,
-    version: &str,
-    groups: &[(&str, Vec<&str>)],
-) -> Response<Body> {
+fn aggregated_response(registry: &Registry, groups: &[(&str, Vec<&str>)]) -> Response<Body> {
     let items: Vec<Value> = groups
         .iter()
         .map(|(group, versions)| discovery::aggregated_group(registry, group, versions))
         .collect();
     let document = json!({"kind": "APIGroupDiscoveryList",
-        "apiVersion": format!("apidiscovery.k8s.io/{version}"), "metadata": {}, "items": items});
+        "apiVersion": "apidiscovery.k8s.io/v2", "metadata": {}, "items": items});
     let mut response = json_response(200, &document);
     let headers = response.headers_mut();
-    let media =
-        format!("application/json;g=apidiscovery.k8s.io;v={version};as=APIGroupDiscoveryList");
-    if let Ok(media) = media.parse() {
-        headers.insert("content-type", media);
-    }
+    headers.insert("content-type", http::HeaderValue::from_static(AGGREGATED));
     headers.insert("vary", http::HeaderValue::from_static("Accept"));
     response
+}
+
+/// An `APIResourceList`, with a hash of the version in which each kind is stored.
+fn resource_list(registry: &Registry, group: &str, version: &str) -> Option<Value> {
+    let mut list = discovery::resource_list(registry, group, version)?;
+    for entry in list["resources"].as_array_mut()? {
+        if let Some(kind) = registry
+            .by_path(group, version, entry["name"].as_str()?)
+            .filter(|kind| kind.stored())
+        {
+            let stored = registry.iter().find(|first| first.prefix == kind.prefix)?;
+            let hash = Sha256::digest(format!(
+                "{}/{}/{}",
+                stored.group, stored.version, stored.kind
+            ));
+            entry["storageVersionHash"] = STANDARD.encode(&hash[..8]).into();
+        }
+    }
+    if group.is_empty() {
+        kube_api::object::remove(&mut list, "apiVersion");
+    }
+    Some(list)
 }
 
 /// The document at `/`.
@@ -56,6 +68,7 @@ fn root(groups: &[(&str, Vec<&str>)]) -> Value {
     let others = [
         "/healthz",
         "/livez",
+        "/metrics",
         "/openapi/v2",
         "/openapi/v3",
         "/readyz",
@@ -74,31 +87,36 @@ pub fn discover(context: &Context, headers: &HeaderMap, path: &str) -> Option<An
         .into_iter()
         .partition(|(group, _)| group.is_empty());
     let document = match (parts.as_slice(), aggregated(headers)) {
-        (["api"], Some(form)) => return Some(Ok(aggregated_response(&registry, form, &core))),
-        (["apis"], Some(form)) => return Some(Ok(aggregated_response(&registry, form, &named))),
-        (["api"], None) => {
+        (["api"], true) => return Some(Ok(aggregated_response(&registry, &core))),
+        (["apis"], true) => return Some(Ok(aggregated_response(&registry, &named))),
+        (["api"], false) => {
             let settings = &context.app.settings;
             let address = format!("{}:{}", settings.advertise, settings.port);
             json!({"kind": "APIVersions", "versions": ["v1"],
                 "serverAddressByClientCIDRs": [{"clientCIDR": "0.0.0.0/0", "serverAddress": address}]})
         }
-        (["apis"], None) => {
+        (["apis"], false) => {
             let groups: Vec<Value> = named.iter().map(|(g, v)| discovery::group(g, v)).collect();
             json!({"kind": "APIGroupList", "apiVersion": "v1", "groups": groups})
         }
         (["apis", group], _) => {
-            let Some((_, versions)) = named.iter().find(|(name, _)| name == group) else {
-                return Some(Err(Failure::no_such_path()));
-            };
+            let (_, versions) = named.iter().find(|(name, _)| name == group)?;
             let mut entry = discovery::group(group, versions);
             entry["kind"] = json!("APIGroup");
             entry["apiVersion"] = json!("v1");
             entry
         }
-        (["api", version], _) => discovery::resource_list(&registry, "", version)?,
-        (["apis", group, version], _) => discovery::resource_list(&registry, group, version)?,
+        (["api", version], _) => resource_list(&registry, "", version)?,
+        (["apis", group, version], _) => resource_list(&registry, group, version)?,
         ([""], _) => root(&named),
         _ => return None,
     };
-    Some(Ok(json_response(200, &document)))
+    Some(match Accept::parse(headers) {
+        Some(accept) => Ok(super::formatted(200, &document, accept.yaml)),
+        None => Err(Failure::unsupported_media(
+            406,
+            "NotAcceptable",
+            MEDIA_TYPES,
+        )),
+    })
 }

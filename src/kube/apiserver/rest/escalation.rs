@@ -1,16 +1,16 @@
 //! Prevents privilege escalation. Writing a role or binding requires the permissions that it
-//! grants, or the `escalate` or `bind` verb. Approving or signing a certificate requires permission
-//! on its signer.
+//! grants, or the `escalate` or `bind` verb.
 //!
-//! Source: `pkg/registry/rbac/*/policybased`, `plugin/pkg/admission/certificates` (1.37).
+//! Source: `pkg/registry/rbac/*/policybased` (1.37).
 
 use go::quote;
 use kube_api::object::{self, list, text};
+use kube_api::rbac::cover;
 use kube_api::resources::{self, Resource};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::Context;
-use crate::authz::{Attributes, cover};
+use crate::authz::{Attributes, rbac};
 use crate::status::Failure;
 
 const RBAC: &str = "rbac.authorization.k8s.io";
@@ -45,7 +45,6 @@ fn only_for_collection(old: &Value, new: &Value) -> bool {
         ] {
             object::remove(&mut object, &format!("metadata.{field}"));
         }
-        object::remove(&mut object, kube_api::apply::MARK);
         object
     };
     rest(old) == rest(new)
@@ -58,25 +57,16 @@ async fn role(
     new: &Value,
 ) -> Result<(), Failure> {
     let info = &context.info;
-    if allowed(
-        context,
-        "escalate",
-        [RBAC, &resource.plural],
-        &info.namespace,
-        &info.name,
-    ) {
+    if allowed(context, "escalate", resource, &info.name).await {
         return Ok(());
     }
     let refuse = |why: &str| Failure::forbidden(resource, object::name(new), why);
-    let held = Held::of(context, resource).await?;
+    let held = Held::of(context, resource).await;
     held.cover(context, list(new, "rules"))
         .map_err(|why| refuse(&why))?;
     let gathers = |role: &Value| !list(role, "aggregationRule.clusterRoleSelectors").is_empty();
     // An aggregation rule can collect any permission, so it requires all of them.
-    let everything = [
-        json!({"apiGroups": ["*"], "resources": ["*"], "verbs": ["*"]}),
-        json!({"nonResourceURLs": ["*"], "verbs": ["*"]}),
-    ];
+    let everything = rbac::everything();
     if (gathers(new) || old.is_some_and(gathers)) && held.cover(context, &everything).is_err() {
         return Err(refuse(
             "must have cluster-admin privileges to use the aggregationRule",
@@ -94,35 +84,26 @@ async fn binding(context: &Context, resource: &Resource, new: &Value) -> Result<
         _ => return Ok(()),
     };
     let namespace = &context.info.namespace;
-    if allowed(context, "bind", [RBAC, &roles.plural], namespace, name) {
+    if allowed(context, "bind", roles, name).await {
         return Ok(());
     }
     let Some((role, _)) = context.app.read(roles, namespace, name).await? else {
         // The reference names the kind that was asked for, not the one that it looked for.
         return Err(Failure::not_found(resource, name));
     };
-    let held = Held::of(context, resource).await?;
+    let held = Held::of(context, resource).await;
     held.cover(context, list(&role, "rules"))
         .map_err(|why| Failure::forbidden(resource, object::name(new), &why))
 }
 
-fn allowed(
-    context: &Context,
-    verb: &str,
-    [group, plural]: [&str; 2],
-    namespace: &str,
-    name: &str,
-) -> bool {
-    let wanted = Attributes {
-        verb: verb.to_owned(),
-        group: group.to_owned(),
-        resource: plural.to_owned(),
-        namespace: namespace.to_owned(),
-        name: name.to_owned(),
-        ..Attributes::default()
-    };
-    let authorizer = &context.app.authorizer;
-    authorizer.authorize(&context.user, &wanted).allowed
+async fn allowed(context: &Context, verb: &str, kind: &Resource, name: &str) -> bool {
+    let wanted = Attributes::of(verb, RBAC, &kind.plural, &context.info.namespace, name);
+    context
+        .app
+        .authorizer
+        .authorize(&context.user, &wanted)
+        .await
+        .allowed
 }
 
 /// What the user may do in the namespace of the request, by RBAC alone.
@@ -133,31 +114,18 @@ struct Held {
 }
 
 impl Held {
-    async fn of(context: &Context, asked: &Resource) -> Result<Held, Failure> {
-        // Wait for the caches, so that recent RBAC changes count.
-        for resource in [
-            &resources::CLUSTER_ROLES,
-            &resources::CLUSTER_ROLE_BINDINGS,
-            &resources::ROLES,
-            &resources::ROLE_BINDINGS,
-        ] {
-            context.app.fresh(resource).await?;
-        }
-        let (mut rules, mut missing) = (Vec::new(), Vec::new());
-        context.app.authorizer.visit(
-            &context.user,
-            &context.info.namespace,
-            &mut |rule, _| {
-                rules.push(rule.clone());
-                true
-            },
-            &mut missing,
-        );
+    async fn of(context: &Context, asked: &Resource) -> Held {
+        let (rules, missing) = context
+            .app
+            .authorizer
+            .rbac
+            .rules(&context.user, &context.info.namespace)
+            .await;
         let missing = missing
             .iter()
-            .map(|(_, name)| Failure::not_found(asked, name).message)
+            .map(|role| Failure::not_found(asked, &role.name).message)
             .collect();
-        Ok(Held { rules, missing })
+        Held { rules, missing }
     }
 
     /// Fails with a list of the permissions in `wanted` that the user lacks.
@@ -180,41 +148,4 @@ impl Held {
         }
         Err(why)
     }
-}
-
-/// Requires permission on the signer to approve or sign a certificate request.
-pub fn signer(
-    context: &Context,
-    resource: &Resource,
-    old: &Value,
-    new: &Value,
-) -> Result<(), Failure> {
-    if !resource.is(&resources::CERTIFICATE_SIGNING_REQUESTS) {
-        return Ok(());
-    }
-    let same = |path: &str| object::at(old, path) == object::at(new, path);
-    let verb = match context.info.subresource.as_str() {
-        "approval" => "approve",
-        "status" if !(same("status.certificate") && same("status.conditions")) => "sign",
-        _ => return Ok(()),
-    };
-    let name = text(old, "spec.signerName");
-    let of_domain = name
-        .split_once('/')
-        .map_or(String::new(), |(domain, _)| format!("{domain}/*"));
-    let signers = [&resource.group, "signers"];
-    let may = [name, &of_domain]
-        .iter()
-        .any(|name| allowed(context, verb, signers, "", name));
-    if may {
-        return Ok(());
-    }
-    Err(Failure::forbidden(
-        resource,
-        object::name(old),
-        &format!(
-            "user not permitted to {verb} requests with signerName {}",
-            quote(name)
-        ),
-    ))
 }

@@ -1,216 +1,238 @@
 //! GET of an object and of a list.
+//!
+//! As in Kubernetes 1.37 (`storage/cacher`), the latest state of a list comes from the watch cache,
+//! and that of a single object from etcd. Earlier states come from etcd.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD as B64;
-use component::now;
 use kube_api::object;
 use kube_api::resources::Resource;
 use serde_json::{Value, json};
 
-use super::{Answer, Context, Selection, formatted};
-use crate::request::Shape;
+use super::codec::Document;
+use super::list_options::ListOptions;
+use super::options::resource_version;
+use super::{Answer, Context};
+use crate::etcd::EtcdError;
 use crate::status::Failure;
 
-/// GET of one object: from etcd, or from the cache if any revision will do.
+const TOKEN_VERSION: &str = "meta.k8s.io/v1";
+/// The revision in a token that continues with the latest state.
+const LATEST: i64 = -1;
+/// How many objects are read from etcd at once.
+const BATCH: i64 = 500;
+
 pub async fn get(context: &Context, resource: &Resource) -> Answer {
-    let (namespace, name) = (&context.info.namespace, &context.info.name);
-    let missing = || Failure::not_found(resource, name);
-    if context.query.get("resourceVersion") == Some("0") {
-        let cache = context.app.cache(resource);
-        cache.wait(0, Duration::from_secs(3)).await;
-        if let Some(found) = cache.get(&resource.key(namespace, name)) {
-            return context.object(resource, 200, &found);
-        }
+    let (app, namespace, name) = (&context.app, &context.info.namespace, &context.info.name);
+    if context.query.truth("export") {
+        return Err(Failure::bad_request(
+            "the export parameter, deprecated since v1.14, is no longer supported",
+        ));
     }
-    let found = context.app.read(resource, namespace, name).await?;
-    let (object, _) = found.ok_or_else(missing)?;
+    let found = match context.query.get("resourceVersion") {
+        Some(version) => {
+            let cache = app.cache_at(resource, resource_version(version)?).await?;
+            cache.get(&resource.key(namespace, name))
+        }
+        None => app
+            .read(resource, namespace, name)
+            .await?
+            .map(|found| Arc::new(found.0)),
+    };
+    let object = found.ok_or_else(|| Failure::not_found(resource, name))?;
     context.object(resource, 200, &object)
 }
 
-/// A continue token for a paginated list.
-struct Continue {
-    revision: i64,
-    start: String,
-}
-
-fn read_token(token: &str) -> Result<Continue, Failure> {
-    let bad = |why: &str| Failure::bad_request(format!("continue key is not valid: {why}"));
-    let text = B64
-        .decode(token.trim_end_matches('='))
-        .map_err(|e| bad(&e.to_string()))?;
-    let value: Value = serde_json::from_slice(&text).map_err(|e| bad(&e.to_string()))?;
-    let start = object::text(&value, "start");
-    if start.is_empty() {
-        return Err(bad("empty start"));
-    }
-    Ok(Continue {
-        revision: object::int(&value, "rv").unwrap_or(0),
-        start: start.to_string(),
-    })
-}
-
-fn number(context: &Context, name: &str) -> Result<i64, Failure> {
-    match context.query.get(name) {
-        None => Ok(0),
-        Some(text) => go::strconv::parse_i64(text.as_bytes(), 10)
-            .map_err(|error| Failure::bad_request(error.to_string())),
-    }
-}
-
-/// GET of a list.
 pub async fn list(context: &Context, resource: &Resource) -> Answer {
-    let selection = Selection::from(context, resource)?;
-    let prefix = resource.key_prefix(&context.info.namespace);
-    let limit = number(context, "limit")?;
-    let token = context.query.get("continue");
-    let version = context.query.get("resourceVersion").unwrap_or("");
-    if let Some(token) = token {
-        let from = read_token(token)?;
-        return page(context, resource, &selection, &prefix, limit, from).await;
-    }
-    // What the watch cache can't answer comes from etcd: an exact revision. A limit
-    // alone does not matter to the cache, which answers with everything (1.32,
-    // `storage/cacher`, shouldDelegateList).
-    let matching = context.query.get("resourceVersionMatch").unwrap_or("");
-    let legacy = limit > 0 && matching.is_empty() && !matches!(version, "" | "0");
-    if matching == "Exact" || legacy {
-        let revision = number(context, "resourceVersion")?;
-        let from = Continue {
-            revision,
-            start: String::new(),
-        };
-        return page(context, resource, &selection, &prefix, limit, from).await;
-    }
-    let cache = match version {
-        "" => context.app.fresh(resource).await?,
-        text => {
-            let wanted: i64 = super::options::resource_version(text)?;
-            let cache = context.app.cache(resource);
-            if !cache.wait(wanted, Duration::from_secs(3)).await {
-                return Err(too_large(wanted, cache.revision()));
-            }
-            cache
-        }
-    };
-    let listed = cache.list(&prefix);
-    let items: Vec<Arc<Value>> = listed
-        .items
-        .into_iter()
-        .filter(|object| selection.matches(object))
-        .collect();
-    let meta = json!({"resourceVersion": listed.revision.to_string()});
-    Ok(shape(context, resource, &items, meta))
+    let (items, metadata) = select(context, resource).await?;
+    context.list(resource, &items, metadata)
 }
 
-/// The error for a resource version that this server hasn't reached.
-pub fn too_large(wanted: i64, current: i64) -> Failure {
-    Failure {
-        details: json!({"retryAfterSeconds": 1, "causes": [
-            {"reason": "ResourceVersionTooLarge", "message": "Too large resource version"}]}),
-        ..Failure::new(
-            504,
-            "Timeout",
-            format!("Too large resource version: {wanted}, current: {current}"),
-        )
-    }
-}
-
-/// One page from etcd. Objects that the selectors leave out do not count.
-async fn page(
+/// The objects that a request's list options select, and the metadata of their list.
+pub async fn select(
     context: &Context,
     resource: &Resource,
-    selection: &Selection,
-    prefix: &str,
-    limit: i64,
-    from: Continue,
-) -> Answer {
-    let mut revision = from.revision;
-    let mut start = if from.start.is_empty() {
-        String::new()
+) -> Result<(Vec<Arc<Value>>, Value), Failure> {
+    let app = &context.app;
+    let mut page = Page {
+        options: ListOptions::parse(context, resource)?,
+        prefix: resource.key_prefix(&context.info.namespace),
+        items: Vec::new(),
+        revision: 0,
+        remaining: 0,
+    };
+    let ListOptions {
+        version,
+        matching,
+        token,
+        limit,
+        ..
+    } = &page.options;
+    let wanted = resource_version(version)
+        .map_err(|error| Failure::bad_request(format!("invalid resource version: {error}")))?;
+    let exact = matching == "Exact" || matching.is_empty() && *limit > 0 && wanted > 0;
+    if !token.is_empty() {
+        let (revision, start) = read_token(token).map_err(|why| {
+            Failure::bad_request(format!(
+                "invalid continue token: continue key is not valid: {why}"
+            ))
+        })?;
+        if wanted != 0 {
+            return Err(Failure::bad_request(
+                "specifying resource version is not allowed when using continue",
+            ));
+        }
+        page.read_etcd(context, revision.max(0), &start).await?;
+    } else if exact {
+        page.read_etcd(context, wanted, "").await?;
+    } else if version.is_empty() {
+        match app.fresh(resource).await {
+            Ok(cache) => page.read_cache(&cache),
+            Err(timeout) if timeout.code == 504 => page.read_etcd(context, 0, "").await?,
+            Err(other) => return Err(other),
+        }
     } else {
-        format!("{prefix}{}", from.start)
-    };
-    let mut items = Vec::new();
-    let mut left = 0;
-    loop {
-        let ask = if limit > 0 {
-            limit - items.len() as i64
-        } else {
-            0
-        };
-        let got = context.app.etcd.list(prefix, &start, ask, revision).await?;
-        if revision == 0 {
-            revision = got.revision;
+        if wanted == 0 {
+            page.options.limit = 0;
         }
-        let seen = got.items.len() as i64;
-        for kv in &got.items {
-            start = format!("{}\0", String::from_utf8_lossy(&kv.key));
-            if let Some(object) = crate::cache::decode(kv)
-                && selection.matches(&object)
-            {
-                items.push(Arc::new(object));
-            }
-        }
-        if !got.more {
-            start.clear();
-            break;
-        }
-        if limit > 0 && items.len() as i64 >= limit {
-            left = got.count - seen;
-            break;
-        }
+        page.read_cache(&*app.cache_at(resource, wanted).await?);
     }
-    let mut meta = json!({"resourceVersion": revision.to_string()});
-    if !start.is_empty() {
-        let next = start.strip_prefix(prefix).unwrap_or(&start);
-        let token = json!({"v": "meta.k8s.io/v1", "rv": revision, "start": next});
-        meta["continue"] = json!(B64.encode(token.to_string()));
-        if selection.labels.is_everything() && selection.fields.terms.is_empty() {
-            meta["remainingItemCount"] = json!(left);
-        }
-    }
-    Ok(shape(context, resource, &items, meta))
+    let metadata = page.metadata(resource);
+    Ok((page.items, metadata))
 }
 
-fn shape(
-    context: &Context,
-    resource: &Resource,
-    items: &[Arc<Value>],
-    meta: Value,
-) -> http::Response<super::Body> {
-    let value = match &context.accept.shape {
-        Shape::Table(version) => {
-            let objects: Vec<Value> = items.iter().map(|o| resource.to_served(o)).collect();
-            let include = context.query.get("includeObject").unwrap_or("Metadata");
-            kube_api::table::table(&resource.printer, &objects, meta, include, version, now())
+struct Page {
+    options: ListOptions,
+    prefix: String,
+    items: Vec<Arc<Value>>,
+    revision: i64,
+    /// How many objects follow the last item, selected or not.
+    remaining: usize,
+}
+
+impl Page {
+    fn is_full(&self) -> bool {
+        self.options.limit > 0 && self.items.len() == self.options.limit
+    }
+
+    /// Considers the next object; `None` stands for one that can't be decoded.
+    fn offer(&mut self, object: Option<Arc<Value>>) {
+        if !self.is_full() {
+            self.remaining = self.remaining.saturating_sub(1);
+            self.items
+                .extend(object.filter(|object| self.options.matches(object)));
         }
-        Shape::Metadata(version) => {
-            let items: Vec<Value> = items
-                .iter()
-                .map(|o| json!({"metadata": o["metadata"]}))
-                .collect();
-            json!({"kind": "PartialObjectMetadataList",
-                "apiVersion": format!("meta.k8s.io/{version}"), "metadata": meta, "items": items})
+    }
+
+    fn read_cache(&mut self, cache: &crate::cache::Cache) {
+        let listed = cache.list(&self.prefix);
+        (self.revision, self.remaining) = (listed.revision, listed.items.len());
+        for object in listed.items {
+            self.offer(Some(object));
         }
-        Shape::Plain => {
-            // Items of a typed list do not repeat kind and version.
-            let items: Vec<Value> = items
-                .iter()
-                .map(|o| {
-                    let mut object = resource.to_served(o);
-                    if let Some(map) = object.as_object_mut() {
-                        map.remove("kind");
-                        map.remove("apiVersion");
-                    }
-                    object
-                })
-                .collect();
-            json!({"kind": format!("{}List", resource.kind), "apiVersion": resource.api_version(),
-                "metadata": meta, "items": items})
+    }
+
+    /// Reads at `revision` (0: the latest), from the key `start` below the prefix.
+    async fn read_etcd(
+        &mut self,
+        context: &Context,
+        revision: i64,
+        start: &str,
+    ) -> Result<(), Failure> {
+        let etcd = &context.app.etcd;
+        let mut key = format!("{}{start}", self.prefix);
+        self.revision = revision;
+        loop {
+            let batch = match etcd.list(&self.prefix, &key, BATCH, self.revision).await {
+                Err(EtcdError::Compacted) => return Err(expired(start)),
+                Err(EtcdError::Other(why)) if why.ends_with("is a future revision") => {
+                    return Err(Failure::future_version(
+                        revision,
+                        etcd.revision(&self.prefix).await?,
+                    ));
+                }
+                other => other?,
+            };
+            if self.revision == 0 {
+                self.revision = batch.revision;
+            }
+            self.remaining = batch.count.try_into().unwrap_or(0);
+            for pair in &batch.items {
+                if self.is_full() {
+                    return Ok(());
+                }
+                self.offer(crate::cache::decode(pair).map(Arc::new));
+                key = format!("{}\0", String::from_utf8_lossy(&pair.key));
+            }
+            if !batch.more || self.is_full() {
+                return Ok(());
+            }
         }
-    };
-    formatted(200, &value, context.accept.yaml)
+    }
+
+    fn metadata(&self, resource: &Resource) -> Value {
+        let mut metadata = json!({"resourceVersion": self.revision.to_string()});
+        let Some(last) = self.items.last().filter(|_| self.remaining > 0) else {
+            return metadata;
+        };
+        let key = resource.key(object::namespace(last), object::name(last));
+        let key = key.strip_prefix(&self.prefix).unwrap_or(&key);
+        if self.options.fields.wanted("metadata.name") != Some(key) {
+            metadata["continue"] = token(self.revision, &format!("{key}\0")).into();
+        }
+        if self.options.labels.is_everything() && self.options.fields.terms.is_empty() {
+            metadata["remainingItemCount"] = self.remaining.into();
+        }
+        metadata
+    }
+}
+
+fn token(revision: i64, start: &str) -> String {
+    B64.encode(json!({"v": TOKEN_VERSION, "rv": revision, "start": start}).to_string())
+}
+
+/// The revision and the first key of a token.
+fn read_token(token: &str) -> Result<(i64, String), String> {
+    let bytes = B64.decode(token).map_err(|error| {
+        let at = match error {
+            base64::DecodeError::InvalidByte(at, _) => at,
+            _ => token.len() - 1,
+        };
+        format!("illegal base64 data at input byte {at}")
+    })?;
+    let token = Document::json(&bytes, &[])?.value;
+    let start = object::text(&token, "start");
+    let key = start.strip_prefix('/').unwrap_or(start);
+    match (
+        object::text(&token, "v"),
+        object::int(&token, "rv").unwrap_or(0),
+    ) {
+        (other, _) if other != TOKEN_VERSION => Err(format!(
+            "server does not recognize this encoded version {other}"
+        )),
+        (_, 0) => Err(format!(
+            "incorrect encoded start resourceVersion (version {TOKEN_VERSION})"
+        )),
+        _ if start.is_empty() => Err(format!("encoded start key empty (version {TOKEN_VERSION})")),
+        _ if key.split('/').any(|part| matches!(part, "" | "." | "..")) => Err(start.to_owned()),
+        (_, revision) => Ok((revision, key.to_owned())),
+    }
+}
+
+/// The error for a compacted revision. After the first page, it offers a way to go on.
+fn expired(start: &str) -> Failure {
+    if start.is_empty() {
+        return EtcdError::Compacted.into();
+    }
+    let message = "The provided continue parameter is too old to display a consistent list result. \
+        You can start a new list without the continue parameter, or use the continue token in this \
+        response to retrieve the remainder of the results. Continuing with the provided token \
+        results in an inconsistent list - objects that were created, modified, or deleted between \
+        the time the first chunk was returned and now may show up in the list.";
+    Failure {
+        continue_token: Some(token(LATEST, start)),
+        ..Failure::expired(message)
+    }
 }

@@ -13,7 +13,8 @@ const TICKS: f64 = 100.0;
 /// The whole text.
 pub async fn metrics(context: &Context) -> String {
     let mut out = String::new();
-    let version = kube_api::openapi::VERSION;
+    let version = component::version();
+    let minor = version.release.minor;
     family(
         &mut out,
         "kubernetes_build_info",
@@ -22,7 +23,7 @@ pub async fn metrics(context: &Context) -> String {
     // Writing to a String cannot fail.
     let _ = writeln!(
         out,
-        "kubernetes_build_info{{git_version=\"{version}\",major=\"1\",minor=\"32\"}} 1"
+        "kubernetes_build_info{{git_version=\"{version}\",major=\"1\",minor=\"{minor}\"}} 1"
     );
     family(
         &mut out,

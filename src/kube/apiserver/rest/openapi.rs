@@ -9,7 +9,6 @@ use sha2::{Digest, Sha256};
 
 use super::{Answer, body, json_response};
 use crate::protobuf::{message, string};
-use crate::status::Failure;
 
 /// Answers a path below `/openapi/`.
 pub fn openapi(registry: &Registry, headers: &HeaderMap, path: &str) -> Answer {
@@ -43,10 +42,12 @@ pub fn openapi(registry: &Registry, headers: &HeaderMap, path: &str) -> Answer {
     let found = kube_api::openapi::v3_index(registry)
         .into_iter()
         .find(|(n, _, _)| n == name);
-    found
-        .and_then(|(_, group, version)| kube_api::openapi::v3(registry, group, version))
-        .map(|document| json_response(200, &document))
-        .ok_or_else(Failure::no_such_path)
+    let document =
+        found.and_then(|(_, group, version)| kube_api::openapi::v3(registry, group, version));
+    Ok(match document {
+        Some(document) => json_response(200, &document),
+        None => json_response(404, &Value::Null).map(|_| body("")),
+    })
 }
 
 /// The v2 document in gnostic's protobuf form (`OpenAPIv2.proto`), which older
@@ -57,7 +58,7 @@ fn encode(document: &Value) -> Vec<u8> {
     string(&mut out, 1, "2.0");
     let mut info = Vec::new();
     string(&mut info, 1, "Kubernetes");
-    string(&mut info, 2, kube_api::openapi::VERSION);
+    string(&mut info, 2, &kube_api::openapi::schema_version());
     message(&mut out, 2, &info);
     let mut paths = Vec::new();
     for (path, item) in document["paths"].as_object().into_iter().flatten() {
@@ -93,7 +94,7 @@ fn hash(registry: &Registry, group: &str, version: &str) -> String {
         .iter()
         .all(|kind| kind.is_builtin())
     {
-        return kube_api::openapi::VERSION.to_owned();
+        return kube_api::openapi::schema_version();
     }
     let document = kube_api::openapi::v3(registry, group, version).unwrap_or_default();
     format!("{:X}", Sha256::digest(document.to_string()))

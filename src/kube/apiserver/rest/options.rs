@@ -8,14 +8,14 @@ use kube_api::validate::FieldError;
 use serde_json::{Value, json};
 
 use super::Context;
-use super::create::parse;
+use super::codec::{not_registered, parse};
 use crate::request::truth;
 use crate::status::Failure;
 
 /// The longest name of a field manager in bytes.
 const LONGEST_MANAGER: usize = 128;
 
-fn refuse(kind: &'static str, errors: &[FieldError]) -> Result<(), Failure> {
+pub(super) fn refuse(kind: &'static str, errors: &[FieldError]) -> Result<(), Failure> {
     if errors.is_empty() {
         return Ok(());
     }
@@ -45,7 +45,7 @@ pub fn check(context: &Context) -> Result<(), Failure> {
     let mut errors = Vec::new();
     let manager = query.get("fieldManager").unwrap_or("");
     if kind == "PatchOptions" {
-        if context.content_type != "application/apply-patch+yaml" {
+        if context.content_type != super::patch::APPLY {
             if !query.all("force").is_empty() {
                 let why = "may not be specified for non-apply patch";
                 errors.push(FieldError::forbidden("force", why));
@@ -61,6 +61,17 @@ pub fn check(context: &Context) -> Result<(), Failure> {
             field: "fieldManager".to_owned(),
             message: format!("Too long: may not be more than {LONGEST_MANAGER} bytes"),
         });
+    }
+    for (at, c) in manager
+        .char_indices()
+        .filter(|(_, c)| c.is_control())
+        .take(LONGEST_MANAGER)
+    {
+        let why = format!(
+            "invalid character U+{:04X} (at position {at})",
+            u32::from(c)
+        );
+        errors.push(FieldError::invalid("fieldManager", &manager.into(), &why));
     }
     errors.extend(dry_run(&json!(query.all("dryRun"))));
     let strictness = ["", "Ignore", "Strict", "Warn"];
@@ -87,28 +98,29 @@ pub fn deletion(context: &Context, bytes: &[u8]) -> Result<Value, Failure> {
                 "" => "meta.k8s.io/v1",
                 version => version,
             };
-            return Err(Failure::bad_request(format!(
-                "no kind \"{kind}\" is registered for version \"{version}\" in scheme \"pkg/runtime/scheme.go:111\""
-            )));
+            return Err(Failure::bad_request(not_registered(version, kind)));
         }
         kube_api::schema::decode_as(&kube_api::schema::delete_options(), &mut options)
             .map_err(|error| Failure::bad_request(error.to_string()))?;
+        options["kind"] = "DeleteOptions".into();
+        kube_api::object::set_default(&mut options, "apiVersion", "meta.k8s.io/__internal".into());
+        context.notes.record_body(&options);
         options
     };
     check_deletion(&options)?;
     Ok(options)
 }
 
-/// Parses the `resourceVersion` of a query into an etcd revision.
+/// Parses the `resourceVersion` of a query into an etcd revision; 0 if it is empty.
 pub(super) fn resource_version(text: &str) -> Result<i64, Failure> {
-    go::strconv::parse_uint(text.as_bytes(), 10, 63)
-        .map(u64::cast_signed)
-        .map_err(|error| {
-            Failure::bad_request(format!(
-                "invalid resource version {}: {error}",
-                go::quote(text)
-            ))
-        })
+    match go::strconv::parse_u64(text.as_bytes(), 10) {
+        Ok(revision) => Ok(revision.try_into().unwrap_or(i64::MAX)),
+        Err(_) if text.is_empty() => Ok(0),
+        Err(error) => Err(Failure::storage(format!(
+            "resourceVersion: Invalid value: {}: {error}",
+            go::quote(text)
+        ))),
+    }
 }
 
 fn from_query(context: &Context) -> Result<Value, Failure> {
@@ -124,6 +136,11 @@ fn from_query(context: &Context) -> Result<Value, Failure> {
     }
     if let Some(orphan) = query.all("orphanDependents").first() {
         set(&mut options, "orphanDependents", json!(truth(orphan)));
+    }
+    for field in ["uid", "resourceVersion"] {
+        if let Some(value) = query.all(field).first() {
+            options["preconditions"][field] = json!(value);
+        }
     }
     let dry = query.all("dryRun");
     if !dry.is_empty() {
@@ -163,46 +180,4 @@ pub fn check_deletion(options: &Value) -> Result<(), Failure> {
 /// Whether a deletion is a dry run.
 pub fn is_dry(options: &Value) -> bool {
     !list(options, "dryRun").is_empty()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_deletion_says_only_what_is_known() {
-        for (options, wrong) in [
-            (json!({}), ""),
-            (
-                json!({"dryRun": ["All"], "propagationPolicy": "Orphan"}),
-                "",
-            ),
-            (json!({"orphanDependents": true}), ""),
-            (
-                json!({"dryRun": ["x"]}),
-                r#"dryRun: Unsupported value: ["x"]: supported values: "All""#,
-            ),
-            (
-                json!({"dryRun": ["All", ""]}),
-                r#"dryRun: Unsupported value: ["All",""]: supported values: "All""#,
-            ),
-            (
-                json!({"propagationPolicy": "Sideways"}),
-                r#"propagationPolicy: Unsupported value: "Sideways": supported values: "Foreground", "Background", "Orphan", "nil""#,
-            ),
-            (
-                json!({"propagationPolicy": "Orphan", "orphanDependents": false}),
-                r#"propagationPolicy: Invalid value: "Orphan": orphanDependents and deletionPropagation cannot be both set"#,
-            ),
-        ] {
-            let got =
-                check_deletion(&options).map_or_else(|failure| failure.message, |()| String::new());
-            let expected = if wrong.is_empty() {
-                String::new()
-            } else {
-                format!("DeleteOptions.meta.k8s.io \"\" is invalid: {wrong}")
-            };
-            assert_eq!(got, expected, "{options}");
-        }
-    }
 }

@@ -1,219 +1,300 @@
 //! PATCH in its four forms.
 
-use kube_api::object::{self, set};
+use kube_api::apply::Conflicts;
+use kube_api::object::{self, text};
+use kube_api::patch::{PatchError, json_patch_served, merge_patch, strategic_merge};
 use kube_api::resources::Resource;
+use kube_api::validate::FieldError;
 use serde_json::{Value, json};
 
-use super::create::strictness;
+use super::codec::{self, Document, cannot_unmarshal};
 use super::update::change;
-use super::{Answer, Context, warn};
+use super::{Answer, Context, view};
 use crate::status::Failure;
 
-fn unsupported_type(resource: &Resource) -> Failure {
-    let strategic = if resource.is_builtin() {
-        "application/strategic-merge-patch+json, "
-    } else {
-        ""
-    };
-    let types = format!(
-        "application/json-patch+json, application/merge-patch+json, {strategic}application/apply-patch+yaml"
-    );
-    Failure::unsupported_media(415, "UnsupportedMediaType", &types)
-}
+const JSON: &str = "application/json-patch+json";
+const MERGE: &str = "application/merge-patch+json";
+const STRATEGIC: &str = "application/strategic-merge-patch+json";
+pub const APPLY: &str = "application/apply-patch+yaml";
 
-fn patch_failure(error: kube_api::patch::PatchError) -> Failure {
-    match error {
-        kube_api::patch::PatchError::Malformed(text) => Failure::bad_request(text),
-        kube_api::patch::PatchError::Unprocessable(_) => Failure::new(
-            422,
-            "Invalid",
-            "the server rejected our request due to an error in our request",
-        ),
-        kube_api::patch::PatchError::Unmergeable(text) => Failure::new(500, "", text),
-    }
-}
+const MAX_OPERATIONS: usize = 10_000;
+const GO_MAP: &str = "map[string]interface {}";
 
 /// PATCH of an object or one of its subresources.
 pub async fn patch(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
-    let apply = context.content_type == "application/apply-patch+yaml";
-    let patch: Value = if apply {
-        let text = String::from_utf8_lossy(bytes);
-        go::yaml::parse_documents(&text)
-            .map_err(|e| Failure::bad_request(format!("error decoding YAML: {e}")))?
-            .into_iter()
-            .next()
-            .unwrap_or(Value::Null)
-    } else {
-        serde_json::from_slice(bytes)
-            .map_err(|e| Failure::bad_request(format!("error decoding patch: {e}")))?
-    };
-    if apply {
-        return super::patch::apply(context, resource, patch).await;
+    let kind = view::kind(context, resource);
+    match (context.content_type.as_str(), kind.is_builtin()) {
+        (JSON | MERGE | APPLY, _) | (STRATEGIC, true) => {}
+        (_, true) => {
+            return Err(
+                Failure::new(415, "UnsupportedMediaType", "415: Unsupported Media Type")
+                    .with_details(json!({})),
+            );
+        }
+        (_, false) => {
+            return Err(Failure::unsupported_media(
+                415,
+                "UnsupportedMediaType",
+                &[JSON, MERGE, APPLY].join(", "),
+            ));
+        }
     }
-    let kind = context.content_type.clone();
-    let mut warnings = Vec::new();
+    if context.content_type == APPLY {
+        let applied = read_configuration(context, resource, bytes)?;
+        context.notes.record_body(&applied);
+        return change(context, resource, true, &mut |old| {
+            apply(context, resource, old, &applied)
+        })
+        .await;
+    }
+    let patch = read_patch(&context.content_type, bytes)?;
+    context.notes.record_body(&patch.value);
     let mut make = |old: &Value| {
-        let shown = resource.to_served(old);
-        let patched = apply_form(resource, &kind, &shown, &patch)?;
-        // A strategic merge patch can't change the kind; for other types, that is an error.
-        let strategic = kind == "application/strategic-merge-patch+json";
-        let told = if strategic {
-            go::fmt::verb_v(&patch)
-        } else {
-            if let Some(why) = another_kind(resource, &patched) {
-                return Err(no_object(&patched.to_string(), &why));
-            }
-            patched.to_string()
-        };
-        let (decoded, unknown) = redecode(context, resource, &shown, patched, &told)?;
-        warnings = unknown;
-        Ok(resource.to_stored(decoded))
+        let new = patched(context, kind, view::show(context, resource, old), &patch)?;
+        view::check_name(context, resource, &new)?;
+        view::accept(context, resource, old, new)
     };
-    let changed = change(context, resource, true, &mut make).await?;
-    let mut response = context.object(resource, 200, &changed)?;
-    warn(&mut response, &warnings);
-    Ok(response)
+    change(context, resource, false, &mut make).await
 }
 
-/// Applies a patch of the given media type to a value of the resource's kind.
-pub fn apply_form(
-    resource: &Resource,
-    media: &str,
-    old: &Value,
-    patch: &Value,
-) -> Result<Value, Failure> {
-    if media != "application/json-patch+json" && !patch.is_object() {
-        let what = if patch.is_array() { "array" } else { "value" };
-        return Err(Failure::bad_request(format!(
-            "error decoding patch: json: cannot unmarshal {what} into Go value of type map[string]interface {{}}"
+fn undecodable(why: String) -> Failure {
+    Failure::bad_request(format!("error decoding patch: {why}"))
+}
+
+fn read_patch(media_type: &str, bytes: &[u8]) -> Result<Document, Failure> {
+    let mut patch =
+        Document::json(bytes, &[]).map_err(|_| Failure::bad_request("invalid JSON patch"))?;
+    let not_a = |go_type| cannot_unmarshal(&patch.value, "value", go_type);
+    match (media_type, &patch.value) {
+        (JSON, Value::Array(operations)) => patch.complaints = check_operations(operations)?,
+        (JSON, _) => return Err(undecodable(not_a("[]handlers.jsonPatchOp"))),
+        (_, Value::Object(_)) => codec::check_size(&patch.value)?,
+        (MERGE, _) => return Err(undecodable(not_a(GO_MAP))),
+        _ => return Err(Failure::bad_request(not_a(GO_MAP))),
+    }
+    Ok(patch)
+}
+
+/// Returns the complaints about unknown fields.
+fn check_operations(operations: &[Value]) -> Result<Vec<String>, Failure> {
+    if operations.len() > MAX_OPERATIONS {
+        return Err(Failure::too_large(&format!(
+            "The allowed maximum operations in a JSON patch is {MAX_OPERATIONS}, got {}",
+            operations.len()
         )));
     }
-    match media {
-        "application/json-patch+json" => {
-            kube_api::patch::json_patch_served(old, patch).map_err(patch_failure)
+    let mut complaints = Vec::new();
+    for (index, operation) in operations.iter().enumerate() {
+        let wrong = || undecodable(cannot_unmarshal(operation, "value", "handlers.jsonPatchOp"));
+        for (name, value) in operation.as_object().ok_or_else(wrong)? {
+            match name.as_str() {
+                "op" | "path" | "from" if !value.is_string() && !value.is_null() => {
+                    let place = format!("struct field jsonPatchOp.{name}");
+                    return Err(undecodable(cannot_unmarshal(value, &place, "string")));
+                }
+                "op" | "path" | "from" | "value" => {}
+                _ => complaints.push(codec::complaint(
+                    "json patch unknown",
+                    &format!("[{index}].{name}"),
+                )),
+            }
         }
-        "application/merge-patch+json" => Ok(kube_api::patch::merge_patch(old, patch)),
-        "application/strategic-merge-patch+json" if resource.is_builtin() => {
-            let root = resource.shape().ok_or_else(|| unsupported_type(resource))?;
-            kube_api::patch::strategic_merge(old, patch, &root).map_err(patch_failure)
+    }
+    complaints.truncate(codec::MAX_COMPLAINTS);
+    Ok(complaints)
+}
+
+/// Applies a patch to an object of `kind`, and decodes the result.
+fn patched(
+    context: &Context,
+    kind: &Resource,
+    old: Value,
+    patch: &Document,
+) -> Result<Value, Failure> {
+    let strategic = kind.shape().filter(|_| context.content_type == STRATEGIC);
+    let merged = match (&patch.value, &strategic) {
+        (Value::Array(operations), _) => {
+            let why = "the server rejected our request due to an error in our request";
+            json_patch_served(old, operations, codec::MAX_BODY_BYTES)
+                .ok_or_else(|| Failure::new(422, "Invalid", why).with_details(json!({})))?
         }
-        _ => Err(unsupported_type(resource)),
+        (patch, None) => merge_patch(&old, patch),
+        (patch, Some(shape)) => {
+            strategic_merge(&old, patch, shape).map_err(|error| match error {
+                PatchError::Malformed(why) => Failure::bad_request(why),
+                other => Failure::storage(other.to_string()),
+            })?
+        }
+    };
+    codec::check_size(&merged)?;
+    let invalid = |why: String| {
+        let quoted = match strategic {
+            Some(_) => go::fmt::verb_v(&patch.value),
+            None => merged.to_string(),
+        };
+        Failure::invalid_kind(
+            "",
+            "",
+            "",
+            &[FieldError::invalid("patch", &quoted.into(), &why)],
+        )
+    };
+    if strategic.is_none() {
+        codec::check_kind(kind, &merged).map_err(invalid)?;
+    }
+    let mut new = merged.clone();
+    let unknown = codec::decode(kind, &mut new).map_err(|why| {
+        invalid(if strategic.is_some() {
+            conversion_error(why)
+        } else {
+            why
+        })
+    })?;
+    let mut complaints = patch.complaints.clone();
+    complaints.extend(unknown.iter().map(|path| codec::complaint("unknown", path)));
+    codec::report(context, &complaints).map_err(invalid)?;
+    Ok(new)
+}
+
+/// Rewords a decoding error. After a strategic merge or an apply, Kubernetes converts maps into
+/// structs directly, not through JSON.
+fn conversion_error(why: String) -> String {
+    if why.starts_with("illegal base64") {
+        return format!("error decoding from json: {why}");
+    }
+    let Some((found, wanted)) = why
+        .strip_prefix("json: cannot unmarshal ")
+        .and_then(|rest| Some((rest.split_once(' ')?.0, rest.rsplit_once(" of type ")?.1)))
+    else {
+        return why;
+    };
+    let found = match found {
+        "array" => "slice",
+        "object" => "map",
+        "number" => "int64",
+        other => other,
+    };
+    match wanted {
+        "string" if found == "int64" => "cannot convert int64 to string".to_owned(),
+        _ if wanted.starts_with("[]") => format!("cannot restore slice from {found}"),
+        _ if wanted.starts_with("map[") || wanted == "v1.ResourceList" => {
+            format!("cannot restore map from {found}")
+        }
+        _ if wanted.contains('.') => format!("cannot restore struct from: {found}"),
+        _ => format!("unrecognized type: {wanted}"),
     }
 }
 
-/// The error if a patch changed the object's kind or version.
-fn another_kind(resource: &Resource, patched: &Value) -> Option<String> {
-    let own = resource.api_version();
-    let kind = match object::text(patched, "kind") {
-        "" => resource.kind.as_str(),
-        kind => kind,
-    };
-    let version = match object::text(patched, "apiVersion") {
-        "" => own.as_str(),
-        version => version,
-    };
-    if kind == resource.kind && version == own {
-        return None;
+/// The checked body of a server-side apply, as a configuration of the resource's own kind.
+fn read_configuration(
+    context: &Context,
+    resource: &Resource,
+    bytes: &[u8],
+) -> Result<Value, Failure> {
+    let kind = view::kind(context, resource);
+    let Document { value, complaints } = Document::yaml(bytes)
+        .map_err(|why| Failure::bad_request(format!("error encoding patch: {why}")))?;
+    codec::check_size(&value)?;
+    if !value.is_object() && !value.is_null() {
+        let why = cannot_unmarshal(&value, "value", GO_MAP);
+        return Err(undecodable(format!(
+            "error unmarshaling JSON: while decoding JSON: {why}"
+        )));
     }
-    Some(
-        match kube_api::resources::Registry::builtin().by_kind(version, kind) {
-            None => format!(
-                "no kind \"{kind}\" is registered for version \"{version}\" in scheme \"pkg/runtime/scheme.go:111\""
-            ),
-            Some(other) => {
-                let package = match resource.group.split('.').next() {
-                    None | Some("") => "core",
-                    Some(package) => package,
-                };
-                format!(
-                    "converting ({}.{kind}) to ({package}.{}): unknown conversion",
-                    other.version, resource.kind
-                )
-            }
-        },
+    if value["apiVersion"] != kind.api_version() || value["kind"] != kind.kind {
+        return Err(Failure::bad_request(format!(
+            "invalid object type: {}",
+            type_name(&value)
+        )));
+    }
+    if !object::at(&value, "metadata.managedFields").is_null() {
+        return Err(Failure::bad_request("metadata.managedFields must be nil"));
+    }
+    kube_api::apply::check(kind, &value).map_err(|why| {
+        Failure::storage(format!(
+            "failed to create typed patch object ({}): {why}",
+            identity(&value)
+        ))
+    })?;
+    codec::report(context, &complaints).map_err(|_| {
+        let why = complaints.concat();
+        Failure::bad_request(format!(
+            "error strict decoding patch: error converting YAML to JSON: {why}"
+        ))
+    })?;
+    if view::is_scale(context) {
+        return view::scaled(resource.typed(&json!({})), &value);
+    }
+    Ok(value)
+}
+
+/// E.g. `/v1, Kind=Pod`.
+fn type_name(object: &Value) -> String {
+    let version = text(object, "apiVersion");
+    let (group, version) = version.split_once('/').unwrap_or(("", version));
+    format!("{group}/{version}, Kind={}", text(object, "kind"))
+}
+
+fn identity(object: &Value) -> String {
+    format!(
+        "{}/{}; {}",
+        object::namespace(object),
+        object::name(object),
+        type_name(object)
     )
 }
 
-/// The error for a patch that produces an invalid object.
-fn no_object(told: &str, why: &str) -> Failure {
-    let error = kube_api::validate::FieldError::invalid("patch", &json!(told), why);
-    let mut failure = Failure::invalid_kind("", "", "", &[error]);
-    failure.details = json!({"causes": failure.details["causes"]});
-    failure
-}
-
-/// Decodes the patched object and checks that it is still the same one. `told` describes the patch
-/// in errors.
-fn redecode(
+fn apply(
     context: &Context,
     resource: &Resource,
     old: &Value,
-    mut patched: Value,
-    told: &str,
-) -> Result<(Value, Vec<String>), Failure> {
-    let handled = format!(
-        "{} in version \"{}\" cannot be handled as a {}",
-        resource.kind, resource.version, resource.kind
-    );
-    let unknown = resource
-        .decode(&mut patched)
-        .map_err(|error| no_object(told, &error.to_string()))?;
-    let warnings = strictness(context, &handled, &unknown)?;
-    if object::name(&patched) != object::name(old) {
-        return Err(Failure::bad_request(format!(
-            "the name of the object ({}) does not match the name on the URL ({})",
-            object::name(&patched),
-            object::name(old)
-        )));
+    applied: &Value,
+) -> Result<Value, Failure> {
+    let force = context.query.truth("force");
+    let merged = view::write_as(context, resource, old, |writer, old| {
+        writer.apply(old, applied, force)
+    });
+    let mut new = merged.map_err(|conflicts| conflict(&conflicts))?;
+    codec::check_size(&new)?;
+    codec::decode(resource, &mut new).map_err(conversion_error).map_err(|why| {
+        Failure::storage(format!(
+            "failed to convert new object ({}) to proper version: unable to convert unstructured object to {}: {why}",
+            identity(applied), type_name(applied)
+        ))
+    })?;
+    let uid = object::uid(&new);
+    if old.is_null() && !uid.is_empty() {
+        let why = format!(
+            "uid mismatch: the provided object specified uid {uid}, and no existing object was found"
+        );
+        return Err(Failure::conflict(resource, &context.info.name, &why));
     }
-    let namespace = object::namespace(&patched);
-    if !namespace.is_empty() && namespace != object::namespace(old) {
-        return Err(Failure::bad_request(
-            "the namespace of the provided object does not match the namespace sent on the request",
-        ));
-    }
-    set(&mut patched, "apiVersion", json!(resource.api_version()));
-    set(&mut patched, "kind", json!(resource.kind));
-    Ok((patched, warnings))
+    view::check_name(context, resource, &new)?;
+    let mut new = resource.to_stored(new);
+    resource.apply_defaults(&mut new);
+    Ok(new)
 }
 
-/// Server-side apply.
-async fn apply(context: &Context, resource: &Resource, mut patch: Value) -> Answer {
-    let manager = context.query.get("fieldManager").unwrap_or("").to_string();
-    let force = context.query.truth("force");
-    let warnings = super::create::decode(context, resource, &mut patch)?;
-    if !object::list(&patch, "metadata.managedFields").is_empty() {
-        return Err(Failure::bad_request("metadata.managedFields must be nil"));
+fn conflict(conflicts: &Conflicts) -> Failure {
+    let (mut causes, mut lines) = (Vec::new(), Vec::new());
+    for (owner, fields) in conflicts {
+        lines.push(format!("conflicts with {owner}:"));
+        for field in fields {
+            lines.push(format!("- {field}"));
+            let message = format!("conflict with {owner}");
+            causes.push(
+                json!({"reason": "FieldManagerConflict", "message": message, "field": field}),
+            );
+        }
     }
-    let mut patch = resource.to_stored(patch);
-    let (namespace, name) = (&context.info.namespace, &context.info.name);
-    if context.app.read(resource, namespace, name).await?.is_none() {
-        // Permission to patch doesn't imply permission to create.
-        let mut info = context.info.clone();
-        info.verb = "create".to_string();
-        super::authorize(&context.app, &context.user, &info)?;
-        set(&mut patch, "metadata.name", json!(name));
-        let mut new = patch.clone();
-        kube_api::apply::mark_applied(resource, &patch, &mut new);
-        let created = super::create::create_value(context, resource, new).await?;
-        let mut response = context.object(resource, 201, &created)?;
-        warn(&mut response, &warnings);
-        return Ok(response);
-    }
-    let mut make = |old: &Value| {
-        kube_api::apply::apply(resource, old, &patch, &manager, force).map_err(|conflicts| {
-            let causes: Vec<Value> = conflicts
-                .iter()
-                .map(|c| json!({"reason": "FieldManagerConflict", "message": c.message(), "field": c.field}))
-                .collect();
-            Failure {
-                details: json!({"causes": causes}),
-                ..Failure::new(409, "Conflict", kube_api::apply::conflict_text(&conflicts))
-            }
-        })
+    let summary = match causes.as_slice() {
+        [only] => format!(
+            "1 conflict: {}: {}",
+            text(only, "message"),
+            text(only, "field")
+        ),
+        all => format!("{} conflicts: {}", all.len(), lines.join("\n")),
     };
-    let changed = change(context, resource, true, &mut make).await?;
-    let mut response = context.object(resource, 200, &changed)?;
-    warn(&mut response, &warnings);
-    Ok(response)
+    Failure::new(409, "Conflict", format!("Apply failed with {summary}"))
+        .with_details(json!({"causes": causes}))
 }

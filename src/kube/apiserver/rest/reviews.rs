@@ -1,132 +1,152 @@
 //! Reviews: questions about users and permissions, answered and not stored.
 
-use component::now;
-use kube_api::object::{at, set, text};
+use kube_api::object::{at, set, set_default, strings, text};
 use kube_api::resources::Resource;
+use kube_api::validate::FieldError;
 use serde_json::{Value, json};
 
-use super::create::{decode, parse};
 use super::{Answer, Context, formatted};
-use crate::authz::Attributes;
+use crate::authz::{Attributes, non_empty};
 use crate::status::Failure;
 use crate::user::User;
 
 /// POST of a review.
 pub async fn review(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
-    let mut object = parse(context, bytes)?;
-    decode(context, resource, &mut object)?;
-    match resource.kind.as_str() {
-        "SelfSubjectAccessReview" => access(context, &mut object, &context.user)?,
+    let mut object = super::codec::object(context, resource, bytes)?;
+    context.notes.record_body(&object);
+    set_default(&mut object, "metadata", json!({}));
+    if resource.namespaced {
+        set(
+            &mut object,
+            "metadata.namespace",
+            json!(context.info.namespace),
+        );
+    }
+    let spec = &object["spec"];
+    object["status"] = match resource.kind.as_str() {
+        "SelfSubjectAccessReview" => access(context, resource, spec, &context.user).await?,
         "SubjectAccessReview" | "LocalSubjectAccessReview" => {
-            let user = user_of(&object);
-            access(context, &mut object, &user)?;
+            access(context, resource, spec, &User::from_value(spec, "user")).await?
         }
-        "SelfSubjectRulesReview" => rules(context, &mut object),
+        "SelfSubjectRulesReview" => match text(spec, "namespace") {
+            "" => return Err(Failure::bad_request("no namespace on request")),
+            namespace => {
+                let rules = context.app.authorizer.rules(&context.user, namespace).await;
+                object["spec"] = json!({});
+                rules
+            }
+        },
         "SelfSubjectReview" => {
             set(
                 &mut object,
-                "status",
-                json!({"userInfo": context.user.to_value()}),
+                "metadata.creationTimestamp",
+                json!(kube_api::time::rfc3339(component::now())),
             );
+            json!({"userInfo": context.user.to_value()})
         }
-        "TokenReview" => token(context, &mut object),
+        "TokenReview" => token(context, spec).await?,
         _ => return Err(Failure::method_not_allowed()),
-    }
-    if at(&object, "metadata").is_null() {
-        set(&mut object, "metadata", json!({}));
-    }
+    };
     Ok(formatted(201, &object, context.accept.yaml))
 }
 
-fn user_of(object: &Value) -> User {
-    let groups = kube_api::object::list(object, "spec.groups");
-    User {
-        name: text(object, "spec.user").to_string(),
-        groups: groups
-            .iter()
-            .filter_map(Value::as_str)
-            .map(str::to_string)
-            .collect(),
-        ..User::default()
-    }
-}
-
-fn access(context: &Context, object: &mut Value, user: &User) -> Result<(), Failure> {
-    let resource = at(object, "spec.resourceAttributes");
-    let other = at(object, "spec.nonResourceAttributes");
+/// `namespace` is that of a local review, and empty for the others.
+fn validate(spec: &Value, user: &User, namespace: &str) -> Vec<FieldError> {
+    let (resource, other) = (&spec["resourceAttributes"], &spec["nonResourceAttributes"]);
+    let (local, given) = (!namespace.is_empty(), json!(text(resource, "namespace")));
+    // Messages show the Go struct.
+    let other = &other.as_object().map_or(
+        Value::Null,
+        |_| json!({"Path": text(other, "path"), "Verb": text(other, "verb")}),
+    );
+    let mut errors = Vec::new();
     if resource.is_null() == other.is_null() {
-        return Err(Failure::bad_request(
+        errors.push(FieldError::invalid(
+            "spec",
+            other,
             "exactly one of nonResourceAttributes or resourceAttributes must be specified",
         ));
     }
-    let get = |from: &Value, field: &str| text(from, field).to_string();
-    let wanted = if resource.is_object() {
-        Attributes {
-            verb: get(resource, "verb"),
-            group: get(resource, "group"),
-            resource: get(resource, "resource"),
-            subresource: get(resource, "subresource"),
-            namespace: get(resource, "namespace"),
-            name: get(resource, "name"),
-            path: String::new(),
-        }
-    } else {
-        Attributes {
-            verb: get(other, "verb"),
-            path: get(other, "path"),
-            ..Attributes::default()
-        }
-    };
-    let decision = context.app.authorizer.authorize(user, &wanted);
-    let mut status = json!({"allowed": decision.allowed});
-    if !decision.reason.is_empty() {
-        status["reason"] = json!(decision.reason);
+    if user.name.is_empty() && user.groups.is_empty() {
+        errors.push(FieldError::invalid(
+            "spec.user",
+            &json!(""),
+            "at least one of user or group must be specified",
+        ));
     }
-    set(object, "status", status);
-    Ok(())
+    if local && !resource.is_null() && given != namespace {
+        errors.push(FieldError::invalid(
+            "spec.resourceAttributes.namespace",
+            &given,
+            "must match metadata.namespace",
+        ));
+    }
+    if local && !other.is_null() {
+        errors.push(FieldError::invalid(
+            "spec.nonResourceAttributes",
+            other,
+            "disallowed on this kind of request",
+        ));
+    }
+    errors
 }
 
-fn rules(context: &Context, object: &mut Value) {
-    let namespace = text(object, "spec.namespace").to_string();
-    let (mut resources, mut paths) = (Vec::new(), Vec::new());
-    let mut add = |rule: &Value| {
-        if kube_api::object::list(rule, "nonResourceURLs").is_empty() {
-            resources.push(rule.clone());
-        } else {
-            paths.push(rule.clone());
-        }
-    };
-    let masters = context.user.groups.iter().any(|g| g == "system:masters");
-    if masters || context.app.authorizer.always {
-        add(&json!({"verbs": ["*"], "apiGroups": ["*"], "resources": ["*"]}));
-        add(&json!({"verbs": ["*"], "nonResourceURLs": ["*"]}));
+async fn access(
+    context: &Context,
+    kind: &Resource,
+    spec: &Value,
+    user: &User,
+) -> Result<Value, Failure> {
+    let errors = validate(spec, user, &context.info.namespace);
+    if !errors.is_empty() {
+        return Err(Failure::invalid_kind(&kind.group, "", "", &errors));
     }
-    let mut missing = Vec::new();
-    context.app.authorizer.visit(
-        &context.user,
-        &namespace,
-        &mut |rule, _| {
-            add(rule);
-            true
+    let asked = spec
+        .get("resourceAttributes")
+        .unwrap_or(at(spec, "nonResourceAttributes"));
+    let get = |field: &str| text(asked, field);
+    let wanted = Attributes {
+        version: get("version").to_owned(),
+        subresource: get("subresource").to_owned(),
+        field_selector: get("fieldSelector.rawSelector").to_owned(),
+        path: get("path").to_owned(),
+        ..Attributes::of(
+            get("verb"),
+            get("group"),
+            get("resource"),
+            get("namespace"),
+            get("name"),
+        )
+    };
+    let decision = context.app.authorizer.authorize(user, &wanted).await;
+    let mut status = non_empty(&[
+        ("reason", &decision.reason),
+        ("evaluationError", &decision.error),
+    ]);
+    status["allowed"] = json!(decision.allowed);
+    if decision.denied {
+        status["denied"] = json!(true);
+    }
+    Ok(status)
+}
+
+async fn token(context: &Context, spec: &Value) -> Result<Value, Failure> {
+    let authenticator = &context.app.authenticator;
+    if text(spec, "token").is_empty() {
+        return Err(Failure::bad_request(
+            "token is required for TokenReview in authentication",
+        ));
+    }
+    let mut wanted: Vec<String> = strings(spec, "audiences").map(str::to_owned).collect();
+    if wanted.is_empty() {
+        wanted.clone_from(&authenticator.tokens.audiences);
+    }
+    Ok(
+        match authenticator.token(text(spec, "token"), &wanted).await {
+            Ok((user, audiences)) => {
+                json!({"authenticated": true, "user": user.to_value(), "audiences": audiences})
+            }
+            Err(error) => json!({"user": {}, "error": error}),
         },
-        &mut missing,
-    );
-    set(
-        object,
-        "status",
-        json!({"resourceRules": resources, "nonResourceRules": paths, "incomplete": false}),
-    );
-}
-
-fn token(context: &Context, object: &mut Value) {
-    let token = text(object, "spec.token").to_string();
-    let status = match context.app.authenticator.tokens.authenticate(&token, now()) {
-        Some(mut user) => {
-            user.groups.push("system:authenticated".to_string());
-            json!({"authenticated": true, "user": user.to_value(),
-                "audiences": context.app.authenticator.tokens.audiences})
-        }
-        None => json!({"authenticated": false, "user": {}, "error": "invalid bearer token"}),
-    };
-    set(object, "status", status);
+    )
 }

@@ -2,7 +2,7 @@
 //!
 //! They are allocated from the unused ones, under a process-local lock.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::net::Ipv4Addr;
 
 use kube_api::object::{self, at, list, set, text};
@@ -13,11 +13,6 @@ use serde_json::{Value, json};
 use super::Context;
 use crate::status::Failure;
 
-/// The first address of the service network: the one of `kubernetes.default`.
-pub fn first_address(network: (Ipv4Addr, u8)) -> Ipv4Addr {
-    Ipv4Addr::from(u32::from(network.0) + 1)
-}
-
 fn in_network(network: (Ipv4Addr, u8), address: Ipv4Addr) -> bool {
     let mask = u32::MAX.checked_shl(32 - u32::from(network.1)).unwrap_or(0);
     u32::from(address) & mask == u32::from(network.0) & mask
@@ -27,6 +22,7 @@ fn in_network(network: (Ipv4Addr, u8), address: Ipv4Addr) -> bool {
 /// new type doesn't use.
 pub fn keep_addresses(old: &Value, new: &mut Value) {
     drop_unused(old, new);
+    keep_node_ports(old, new);
     if text(new, "spec.type") == "ExternalName" {
         return;
     }
@@ -43,21 +39,66 @@ pub fn keep_addresses(old: &Value, new: &mut Value) {
             set(new, &path, at(old, &path).clone());
         }
     }
-    let ports = list(old, "spec.ports");
-    let wants = matches!(text(new, "spec.type"), "NodePort" | "LoadBalancer");
-    for port in new["spec"]["ports"].as_array_mut().into_iter().flatten() {
-        let same = ports.iter().find(|p| {
-            at(p, "port") == at(port, "port")
-                && (at(p, "protocol") == at(port, "protocol") || at(port, "protocol").is_null())
-        });
-        let given = at(port, "nodePort").clone();
-        if !wants && ports.iter().any(|p| *at(p, "nodePort") == given) {
+    let families = "spec.ipFamilies";
+    if text(new, "spec.ipFamilyPolicy") == "SingleStack"
+        && at(old, families) == at(new, families)
+        && let [first, _] = list(old, families)
+    {
+        set(new, families, json!([first]));
+    }
+    if is_health_checked(new) && at(new, HEALTH_PORT).is_null() {
+        object::copy(old, new, HEALTH_PORT);
+    }
+}
+
+const HEALTH_PORT: &str = "spec.healthCheckNodePort";
+
+fn is_health_checked(service: &Value) -> bool {
+    text(service, "spec.type") == "LoadBalancer"
+        && text(service, "spec.externalTrafficPolicy") == "Local"
+}
+
+fn allows_node_ports(service: &Value) -> bool {
+    matches!(text(service, "spec.type"), "NodePort" | "LoadBalancer")
+}
+
+fn gets_node_ports(service: &Value) -> bool {
+    text(service, "spec.type") == "NodePort"
+        || object::flag(service, "spec.allocateLoadBalancerNodePorts")
+}
+
+fn used_node_ports(service: &Value) -> HashSet<i64> {
+    list(service, "spec.ports")
+        .iter()
+        .filter_map(|port| port["nodePort"].as_i64())
+        .collect()
+}
+
+fn ports_mut(service: &mut Value) -> impl Iterator<Item = &mut Value> {
+    service
+        .pointer_mut("/spec/ports")
+        .and_then(Value::as_array_mut)
+        .into_iter()
+        .flatten()
+}
+
+/// Ports are matched by name.
+fn keep_node_ports(old: &Value, new: &mut Value) {
+    let used = used_node_ports(new);
+    if !allows_node_ports(new) && used.is_subset(&used_node_ports(old)) {
+        for port in ports_mut(new) {
             object::remove(port, "nodePort");
-        } else if wants
-            && given.is_null()
-            && let Some(node) = same.and_then(|p| p.get("nodePort"))
-        {
-            set(port, "nodePort", node.clone());
+        }
+    } else if gets_node_ports(old) && gets_node_ports(new) {
+        for port in ports_mut(new) {
+            let before = list(old, "spec.ports")
+                .iter()
+                .find(|old| old["name"] == *at(port, "name"));
+            if let Some(number) = before.and_then(|old| old["nodePort"].as_i64())
+                && !used.contains(&number)
+            {
+                object::set_default(port, "nodePort", json!(number));
+            }
         }
     }
 }
@@ -70,16 +111,13 @@ type Need = fn(&Value) -> bool;
 fn drop_unused(old: &Value, new: &mut Value) {
     let balanced = |service: &Value| text(service, "spec.type") == "LoadBalancer";
     let inside = |service: &Value| text(service, "spec.type") != "ExternalName";
-    let checked = |service: &Value| {
-        text(service, "spec.type") == "LoadBalancer"
-            && text(service, "spec.externalTrafficPolicy") == "Local"
-    };
+
     let uses: [(&str, Need); 8] = [
         ("clusterIP", inside),
         ("clusterIPs", inside),
         ("ipFamilies", inside),
         ("ipFamilyPolicy", inside),
-        ("healthCheckNodePort", checked),
+        ("healthCheckNodePort", is_health_checked),
         ("allocateLoadBalancerNodePorts", balanced),
         ("loadBalancerClass", balanced),
         ("externalTrafficPolicy", kube_api::defaults::is_reachable),
@@ -98,12 +136,12 @@ pub async fn allocate(
     resource: &Resource,
     service: &mut Value,
 ) -> Result<(), Failure> {
-    let kind = text(service, "spec.type").to_string();
-    if kind == "ExternalName" {
+    if text(service, "spec.type") == "ExternalName" {
         return Ok(());
     }
-    let services = &resources::SERVICES;
-    let cache = context.app.fresh(services).await?;
+    let name = object::name(service).to_string();
+    choose_families(service).map_err(|errors| Failure::invalid(resource, &name, &errors))?;
+    let cache = context.app.fresh(&resources::SERVICES).await?;
     let others = cache.list("/registry/services/specs/").items;
     let own = |other: &Value| object::key(other) == object::key(service);
     let taken: HashSet<String> = others
@@ -112,10 +150,16 @@ pub async fn allocate(
         .map(|other| text(other, "spec.clusterIP").to_string())
         .collect();
     let network = context.app.settings.service_network;
-    let name = object::name(service).to_string();
     let refuse = |error: FieldError| Failure::invalid(resource, &name, &[error]);
     match text(service, "spec.clusterIP") {
         "None" => {}
+        // An address that has changed is left for validation to refuse.
+        given
+            if !given.is_empty()
+                && context.info.verb != "create"
+                && others
+                    .iter()
+                    .any(|other| own(other) && !text(other, "spec.clusterIP").is_empty()) => {}
         "" => {
             let address = free_address(network, &taken).ok_or_else(|| {
                 Failure::internal("failed to allocate a serviceIP: range is full")
@@ -123,50 +167,124 @@ pub async fn allocate(
             set(service, "spec.clusterIP", json!(address.to_string()));
         }
         given => {
-            let field = "spec.clusterIPs";
-            let shown = json!([given]);
-            match given.parse::<Ipv4Addr>() {
-                Err(_) => {
-                    return Err(refuse(FieldError::invalid(
-                        format!("{field}[0]"),
-                        &json!(given),
-                        "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)",
-                    )));
-                }
-                Ok(address) if !in_network(network, address) => {
-                    let detail = format!(
-                        "failed to allocate IP {given}: the provided IP ({given}) is not in the valid range. The range of valid IPs is {}/{}",
-                        network.0, network.1
-                    );
-                    return Err(refuse(FieldError::invalid(field, &shown, &detail)));
-                }
-                Ok(_) if taken.contains(given) => {
-                    let detail =
-                        format!("failed to allocate IP {given}: provided IP is already allocated");
-                    return Err(refuse(FieldError::invalid(field, &shown, &detail)));
-                }
-                Ok(_) => {}
+            let problem = if given
+                .parse()
+                .is_ok_and(|address| in_network(network, address))
+            {
+                taken
+                    .contains(given)
+                    .then_some("provided IP is already allocated")
+            } else {
+                Some("the provided network does not match the current range")
+            };
+            if let Some(problem) = problem {
+                let detail = format!("failed to allocate IP {given}: {problem}");
+                return Err(refuse(FieldError::invalid(
+                    "spec.clusterIPs",
+                    &json!([given]),
+                    &detail,
+                )));
             }
         }
     }
     let address = at(service, "spec.clusterIP").clone();
     set(service, "spec.clusterIPs", json!([address]));
-    object::set_default(service, "spec.ipFamilies", json!(["IPv4"]));
-    object::set_default(service, "spec.ipFamilyPolicy", json!("SingleStack"));
-    if kind == "NodePort" || kind == "LoadBalancer" {
+    if allows_node_ports(service) {
         node_ports(context, &others, service, &refuse)?;
     }
     Ok(())
+}
+
+/// Fills in `ipFamilies` and `ipFamilyPolicy` for a cluster that has only IPv4.
+fn choose_families(service: &mut Value) -> Result<(), Vec<FieldError>> {
+    const POLICY: &str = "spec.ipFamilyPolicy";
+    const FAMILIES: &str = "spec.ipFamilies";
+    let fail_on = |errors: Vec<FieldError>| {
+        if errors.is_empty() {
+            Ok(())
+        } else {
+            Err(errors)
+        }
+    };
+    // Such a Service is only a DNS name for addresses that someone else provides.
+    let manual =
+        text(service, "spec.clusterIP") == "None" && at(service, "spec.selector").is_null();
+    object::set_default(
+        service,
+        POLICY,
+        json!(if manual {
+            "RequireDualStack"
+        } else {
+            "SingleStack"
+        }),
+    );
+    fail_on(kube_api::validate::cluster_ips(service))?;
+    let (policy, mut families) = (at(service, POLICY), list(service, FAMILIES).to_vec());
+    let addresses = list(service, "spec.clusterIPs");
+    let mut errors = Vec::new();
+    for (count, what) in [
+        (addresses.len(), "cluster IPs"),
+        (families.len(), "IP families"),
+    ] {
+        if count == 2 && policy == "SingleStack" {
+            let why = format!(
+                "must be 'RequireDualStack' or 'PreferDualStack' when multiple {what} are specified"
+            );
+            errors.push(FieldError::invalid(POLICY, policy, &why));
+        }
+    }
+    if let Some(index) = addresses.iter().position(|ip| ip.to_string().contains(':'))
+        && index >= families.len()
+    {
+        errors.push(FieldError::invalid(
+            format!("spec.clusterIPs[{index}]"),
+            &json!(addresses),
+            "IPv6 is not configured on this cluster",
+        ));
+    }
+    if errors.is_empty() && !manual {
+        if policy == "RequireDualStack" {
+            errors.push(FieldError::invalid(
+                POLICY,
+                policy,
+                "this cluster is not configured for dual-stack services",
+            ));
+        }
+        if let Some(index) = families.iter().position(|family| family == "IPv6") {
+            errors.push(FieldError::invalid(
+                format!("{FAMILIES}[{index}]"),
+                &families[index],
+                "not configured on this cluster",
+            ));
+        }
+    }
+    let wanted = if manual && policy != "SingleStack" {
+        2
+    } else {
+        1
+    };
+    for family in [json!("IPv4"), json!("IPv6")] {
+        if families.len() < wanted && !families.contains(&family) {
+            families.push(family);
+        }
+    }
+    set(service, FAMILIES, families.into());
+    fail_on(errors)
+}
+
+/// The order in which a range is searched, as in Kubernetes: upwards from a random start, and the
+/// first `reserved` offsets last, since people pick those by hand.
+fn offsets(size: u32, reserved: u32) -> impl Iterator<Item = u32> {
+    let reserved = reserved.min(size - 1);
+    let start = reserved + u32::from_le_bytes(component::random()) % (size - reserved);
+    (start..size).chain(reserved..start).chain(0..reserved)
 }
 
 fn free_address(network: (Ipv4Addr, u8), taken: &HashSet<String>) -> Option<Ipv4Addr> {
     let size = 1u32
         .checked_shl(32 - u32::from(network.1))
         .unwrap_or(u32::MAX);
-    let start = u32::from_le_bytes(component::random());
-    // Scan upwards from a random start, as Kubernetes does.
-    (0..size.min(1 << 20)).find_map(|step| {
-        let offset = start.wrapping_add(step) % size;
+    offsets(size, (size / 16).clamp(16, 256)).find_map(|offset| {
         let address = Ipv4Addr::from(u32::from(network.0).wrapping_add(offset));
         let usable = offset > 1 && offset + 1 < size;
         (usable && !taken.contains(&address.to_string())).then_some(address)
@@ -184,44 +302,67 @@ fn node_ports(
         .iter()
         .filter(|other| object::key(other) != key)
         .flat_map(|other| {
-            list(other, "spec.ports")
-                .iter()
-                .filter_map(|p| object::int(p, "nodePort"))
-                .collect::<Vec<_>>()
+            used_node_ports(other)
+                .into_iter()
+                .chain(object::int(other, HEALTH_PORT))
         })
         .collect();
-    let (low, high) = context.app.settings.node_ports;
-    let ports = service["spec"]["ports"].as_array_mut();
-    for (index, port) in ports.into_iter().flatten().enumerate() {
-        let field = format!("spec.ports[{index}].nodePort");
-        match object::int(port, "nodePort").filter(|n| *n != 0) {
-            Some(given) if given < i64::from(low) || given > i64::from(high) => {
-                let detail = format!(
-                    "provided port is not in the valid range. The range of valid ports is {low}-{high}"
-                );
-                return Err(refuse(FieldError::invalid(field, &json!(given), &detail)));
-            }
-            Some(given) if !taken.insert(given) => {
-                return Err(refuse(FieldError::invalid(
-                    field,
-                    &json!(given),
-                    "provided port is already allocated",
-                )));
-            }
-            Some(_) => {}
-            None => {
-                let size = u32::from(high - low) + 1;
-                let start = u32::from(u16::from_le_bytes(component::random()));
-                let free = (0..size)
-                    .map(|step| i64::from(low) + i64::from((start + step) % size))
-                    .find(|candidate| !taken.contains(candidate))
-                    .ok_or_else(|| {
-                        Failure::internal("failed to allocate a nodePort: range is full")
-                    })?;
-                taken.insert(free);
-                set(port, "nodePort", json!(free));
-            }
+    let (range, automatic) = (context.app.settings.node_ports, gets_node_ports(service));
+    // Protocols that share a port also share its node port.
+    let mut by_port = HashMap::new();
+    for (index, port) in list(service, "spec.ports").iter().enumerate() {
+        let Some(given) = port["nodePort"].as_i64() else {
+            continue;
+        };
+        if by_port.insert(port["port"].as_i64(), given) != Some(given) {
+            let field = format!("spec.ports[{index}].nodePort");
+            take_port(range, &mut taken, given)
+                .map_err(|why| refuse(FieldError::invalid(field, &json!(given), &why)))?;
         }
     }
+    // A port that has changed is left for validation to refuse.
+    let had_one = others
+        .iter()
+        .any(|other| object::key(other) == key && is_health_checked(other));
+    if is_health_checked(service) {
+        match object::int(service, HEALTH_PORT) {
+            Some(_) if had_one => {}
+            Some(given) => take_port(range, &mut taken, given).map_err(|why| {
+                Failure::internal(format!(
+                    "failed to allocate requested HealthCheck NodePort {given}: {why}"
+                ))
+            })?,
+            None => set(service, HEALTH_PORT, free_port(range, &mut taken)?.into()),
+        }
+    }
+    for port in ports_mut(service).filter(|port| automatic && port["nodePort"].is_null()) {
+        let own = object::int(port, "port");
+        let number = match by_port.get(&own) {
+            Some(number) => *number,
+            None => free_port(range, &mut taken)?,
+        };
+        by_port.insert(own, number);
+        set(port, "nodePort", json!(number));
+    }
     Ok(())
+}
+
+fn take_port((low, high): (u16, u16), taken: &mut HashSet<i64>, port: i64) -> Result<(), String> {
+    if !(low.into()..=high.into()).contains(&port) {
+        return Err(format!(
+            "provided port is not in the valid range. The range of valid ports is {low}-{high}"
+        ));
+    }
+    taken
+        .insert(port)
+        .then_some(())
+        .ok_or_else(|| "provided port is already allocated".to_owned())
+}
+
+fn free_port((low, high): (u16, u16), taken: &mut HashSet<i64>) -> Result<i64, Failure> {
+    let size = u32::from(high - low) + 1;
+    offsets(size, (size / 32).clamp(16, 128))
+        .map(|offset| i64::from(low) + i64::from(offset))
+        .find(|candidate| taken.insert(*candidate))
+        .ok_or_else(|| Failure::internal("failed to allocate a nodePort: range is full"))
 }

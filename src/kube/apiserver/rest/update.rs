@@ -1,156 +1,145 @@
 //! PUT, and the update path shared by all changes to existing objects.
 
-use component::now;
-use kube_api::object::{self, at, set};
+use kube_api::object::{self, set};
 use kube_api::resources::{self, Resource};
+
 use kube_api::validate::FieldError;
 use serde_json::{Value, json};
 
-use super::create::{decode, parse};
-use super::{Answer, Context, admission, escalation, resize, warn};
-use crate::app::stored;
+use super::{Answer, Context, admission, codec, escalation, view};
+use crate::admission::Operation;
 use crate::etcd::Written;
 use crate::status::Failure;
 
-/// PUT of an object or of its status.
+/// PUT of an object or one of its subresources.
 pub async fn update(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
-    let mut object = parse(context, bytes)?;
-    let warnings = decode(context, resource, &mut object)?;
-    let object = resource.to_stored(object);
-    let name = &context.info.name;
-    match object::name(&object) {
-        "" => return Err(Failure::bad_request("name must be provided")),
-        given if given != name => {
-            return Err(Failure::bad_request(format!(
-                "the name of the object ({given}) does not match the name on the URL ({name})"
-            )));
+    let body = codec::object(context, view::kind(context, resource), bytes)?;
+    context.notes.record_body(&body);
+    view::check_name(context, resource, &body)?;
+    let mut make = |old: &Value| {
+        let (name, wanted, found) = (&context.info.name, object::uid(&body), object::uid(old));
+        if !wanted.is_empty() && wanted != found {
+            let key = resource.key(&context.info.namespace, name);
+            let why = format!(
+                "StorageError: invalid object, Code: 4, Key: {key}, ResourceVersion: 0, \
+                 AdditionalErrorMsg: Precondition failed: UID in precondition: {wanted}, \
+                 UID in object meta: {found}"
+            );
+            return Err(Failure::conflict(resource, name, &why));
         }
-        _ => {}
-    }
-    let given = object::namespace(&object);
-    if resource.namespaced && !given.is_empty() && given != context.info.namespace {
-        return Err(Failure::bad_request(format!(
-            "the namespace of the object ({given}) does not match the namespace on the URL ({})",
-            context.info.namespace
-        )));
-    }
-    let expected = object::resource_version(&object).to_string();
-    let retry = expected.is_empty();
-    let changed = change(context, resource, retry, &mut |_| Ok(object.clone())).await?;
-    let mut response = context.object(resource, 200, &changed)?;
-    warn(&mut response, &warnings);
-    Ok(response)
+        view::accept(context, resource, old, body.clone())
+    };
+    change(context, resource, resource.create_on_update, &mut make).await
 }
 
 /// Computes the new object from the current one.
 pub type Make<'a> = dyn FnMut(&Value) -> Result<Value, Failure> + Send + 'a;
 
-/// Read-modify-write with validation. With `retry`, starts over on a conflict. If the new object
-/// has a `resourceVersion`, it must be the current one.
+/// Reads, modifies and writes an object, and starts over if another write came in between. With
+/// `may_create`, `make` gets null for a missing object.
 pub async fn change(
     context: &Context,
     resource: &Resource,
-    retry: bool,
+    may_create: bool,
     make: &mut Make<'_>,
-) -> Result<Value, Failure> {
-    let (namespace, name) = (&context.info.namespace, &context.info.name);
-    let key = resource.key(namespace, name);
-    for _ in 0..10 {
-        let Some((old, revision)) = context.app.read(resource, namespace, name).await? else {
-            return Err(Failure::not_found(resource, name));
+) -> Answer {
+    let (app, info) = (&context.app, &context.info);
+    loop {
+        let Some((old, revision)) = app.read(resource, &info.namespace, &info.name).await? else {
+            if !may_create || !info.subresource.is_empty() {
+                return Err(Failure::not_found(resource, &info.name));
+            }
+            match Box::pin(create_instead(context, resource, make(&Value::Null)?)).await {
+                Err(failure) if failure.reason == "AlreadyExists" => continue,
+                created => return context.object(resource, 201, &created?),
+            }
         };
         let mut new = make(&old)?;
-        let expected = object::resource_version(&new);
-        if !expected.is_empty() && expected != "0" && expected != object::resource_version(&old) {
-            return Err(Failure::modified(resource, name));
+        check_version(resource, &old, &new)?;
+        set(
+            &mut new,
+            "metadata.resourceVersion",
+            revision.to_string().into(),
+        );
+        let managed_fields = view::take_managed_fields(&mut new);
+        let _allocation = prepare(context, resource, &old, &mut new).await?;
+        view::put_managed_fields(&mut new, managed_fields);
+        let key = resource.key(&info.namespace, &info.name);
+        // Even an unchanged object is rewritten if its encryption is stale.
+        if same(&old, &new) && !app.etcd.is_stale(&key).await? {
+            return context.object(resource, 200, &old);
         }
-        let given_uid = object::uid(&new);
-        if !given_uid.is_empty() && given_uid != object::uid(&old) {
-            return Err(Failure::conflict(
-                resource,
+        let done = if context.query.dry_run() {
+            true
+        } else if finished(&new) {
+            matches!(app.etcd.delete(&key, revision).await?, Written::Done(_))
+        } else {
+            app.write(resource, &mut new, revision).await?
+        };
+        if done {
+            return context.object(resource, 200, &new);
+        }
+    }
+}
+
+async fn create_instead(
+    context: &Context,
+    resource: &Resource,
+    mut new: Value,
+) -> Result<Value, Failure> {
+    context.authorize_create().await?;
+    object::remove(&mut new, "metadata.resourceVersion");
+    super::create::create_value(context, resource, new).await
+}
+
+/// Checks that `new` is based on `old`, as far as it says so.
+fn check_version(resource: &Resource, old: &Value, new: &Value) -> Result<(), Failure> {
+    let name = object::name(old);
+    match object::resource_version(new) {
+        "" | "0" if resource.needs_resource_version => {
+            let error = FieldError::invalid(
+                "metadata.resourceVersion",
+                &json!(0),
+                "must be specified for an update",
+            );
+            return Err(Failure::invalid_kind(
+                &resource.group,
+                &resource.plural,
                 name,
-                &format!(
-                    "Precondition failed: UID in precondition: {given_uid}, UID in object meta: {}",
-                    object::uid(&old)
-                ),
+                &[error],
             ));
         }
-        let allocation = prepare(context, resource, &old, &mut new).await?;
-        // Even an unchanged object is rewritten if its encryption is stale.
-        if same(&old, &new) && !context.app.etcd.is_stale(&key).await? {
-            return Ok(old);
-        }
-        kube_api::apply::track(
-            resource,
-            &old,
-            &mut new,
-            &context.manager(),
-            subresource_of(context),
-            &kube_api::time::rfc3339(now()),
-        );
-        if context.query.dry_run() {
-            return Ok(new);
-        }
-        if finished(&new) {
-            match context.app.etcd.delete(&key, revision).await? {
-                Written::Done(_) => return Ok(new),
-                Written::Lost if retry => continue,
-                Written::Lost => return Err(Failure::modified(resource, name)),
-            }
-        }
-        let lease = if resource.expires {
-            context
-                .app
-                .etcd
-                .lease(context.app.settings.event_ttl)
-                .await?
-        } else {
-            0
-        };
-        let written = context
-            .app
-            .etcd
-            .put(&key, stored(&new), revision, lease)
-            .await?;
-        drop(allocation);
-        match written {
-            Written::Done(revision) => {
-                set(
-                    &mut new,
-                    "metadata.resourceVersion",
-                    json!(revision.to_string()),
-                );
-                return Ok(new);
-            }
-            Written::Lost if retry => {}
-            Written::Lost => return Err(Failure::modified(resource, name)),
+        "" | "0" => {}
+        version if version == object::resource_version(old) => {}
+        other => {
+            return Err(match go::strconv::parse_u64(other.as_bytes(), 10) {
+                Ok(_) => Failure::modified(resource, name),
+                Err(error) => Failure::storage(error.to_string()),
+            });
         }
     }
-    Err(Failure::modified(resource, name))
+    Ok(())
 }
 
-/// The subresource that managed fields are recorded under.
-fn subresource_of(context: &Context) -> &str {
-    match context.info.subresource.as_str() {
-        sub @ ("status" | "scale") => sub,
-        _ => "",
-    }
-}
-
-/// Whether two states differ in nothing but their revision and bookkeeping.
+/// Whether two states differ in nothing but the times, and so the order, of their field owners.
 fn same(old: &Value, new: &Value) -> bool {
-    let strip = |object: &Value| {
+    let split = |object: &Value| {
         let mut object = object.clone();
-        object::remove(&mut object, "metadata.resourceVersion");
-        object::remove(&mut object, "metadata.managedFields");
-        object::remove(&mut object, kube_api::apply::MARK);
-        object
+        let mut entries = view::take_managed_fields(&mut object).unwrap_or_default();
+        let timeless = |entry: &mut Value| {
+            object::remove(entry, "time");
+            entry.to_string()
+        };
+        let mut entries: Vec<String> = entries
+            .as_array_mut()
+            .into_iter()
+            .flatten()
+            .map(timeless)
+            .collect();
+        entries.sort();
+        (object, entries)
     };
-    // An apply that changes nothing may still take ownership.
-    new.get(kube_api::apply::MARK).is_none()
-        && strip(old) == strip(new)
-        && (at(new, "metadata.managedFields") == at(old, "metadata.managedFields")
-            || at(new, "metadata.managedFields").is_null())
+    old["spec"] == new["spec"] && old["status"] == new["status"] && split(old) == split(new)
 }
 
 /// Whether this update completes a deletion that was waiting for finalizers.
@@ -168,151 +157,24 @@ async fn prepare<'a>(
     old: &Value,
     new: &mut Value,
 ) -> Result<Option<tokio::sync::MutexGuard<'a, ()>>, Failure> {
-    let status = matches!(context.info.subresource.as_str(), "status" | "approval");
-    for field in [
-        "uid",
-        "creationTimestamp",
-        "deletionTimestamp",
-        "deletionGracePeriodSeconds",
-        "generation",
-        "generateName",
-        "namespace",
-        "name",
-        "managedFields",
-    ] {
-        let path = format!("metadata.{field}");
-        let before = at(old, &path).clone();
-        if before.is_null() {
-            object::remove(new, &path);
-        } else {
-            set(new, &path, before);
-        }
-    }
-    let keep = |new: &mut Value, field: &str| match old.get(field) {
-        Some(value) => new[field] = value.clone(),
-        None => {
-            object::remove(new, field);
-        }
-    };
-    if status {
-        // Only the status changes here (and, for Nodes and Pods, some metadata).
-        let fields: Vec<String> = old
-            .as_object()
-            .map(|m| m.keys().cloned().collect())
-            .unwrap_or_default();
-        for field in fields
-            .iter()
-            .filter(|f| !matches!(f.as_str(), "status" | "metadata"))
-        {
-            keep(new, field);
-        }
-        for field in ["ownerReferences", "finalizers"] {
-            let path = format!("metadata.{field}");
-            let before = at(old, &path).clone();
-            if before.is_null() {
-                object::remove(new, &path);
-            } else {
-                set(new, &path, before);
-            }
-        }
-        if resource.is(&resources::CERTIFICATE_SIGNING_REQUESTS) {
-            stamp_conditions(old, new);
-        }
-    } else if resource.has_subresource("status") {
-        keep(new, "status");
-    }
-    // What was approved stays what it was.
-    if resource.is(&resources::CERTIFICATE_SIGNING_REQUESTS) {
-        keep(new, "spec");
-    }
-    if context.info.subresource != "finalize" && resource.is(&resources::NAMESPACES) {
-        let before = at(old, "spec.finalizers").clone();
-        if before.is_null() {
-            object::remove(new, "spec.finalizers");
-        } else {
-            set(new, "spec.finalizers", before);
-        }
-    }
+    let subresource = context.info.subresource.as_str();
+    object::copy(old, new, "metadata.name");
+    // What another version stored may lack defaults, which must not count as changes.
+    let old = &mut old.clone();
+    view::take_managed_fields(old);
+    resource.apply_defaults(old);
+    resource.apply_defaults(new);
+    let request = context.admission(Operation::Update, resource, new, old);
+    request.mutate(new).await?;
     let mut allocation = None;
-    if !status {
+    if subresource.is_empty() {
         if resource.is(&resources::SERVICES) {
             super::services::keep_addresses(old, new);
         }
-        if !(resource.is(&resources::NAMESPACES) && context.info.subresource == "finalize") {
-            resource.apply_defaults(new);
-        }
-        allocation = admission::on_update(context, resource, old, new).await?;
+        allocation = admission::allocate(context, resource, new).await?;
         escalation::check(context, resource, Some(old), new).await?;
-        if resource.has_generation && spec_changed(old, new) {
-            let generation = object::int(old, "metadata.generation").unwrap_or(0) + 1;
-            set(new, "metadata.generation", json!(generation));
-        }
     }
-    let mut errors: Vec<FieldError> = if status {
-        Vec::new()
-    } else {
-        resource.validate(new, Some(old))
-    };
-    finalizers_only_shrink(old, new, &mut errors);
-    if !errors.is_empty() {
-        return Err(Failure::invalid(resource, object::name(new), &errors));
-    }
-    escalation::signer(context, resource, old, new)?;
-    resize::check(context, resource, old, new).await?;
+    super::create::check(context, resource, new, Some(old))?;
+    request.validate(new).await?;
     Ok(allocation)
-}
-
-/// Fills in missing timestamps on conditions.
-fn stamp_conditions(old: &Value, new: &mut Value) {
-    let time = kube_api::time::rfc3339(now());
-    let conditions = new
-        .get_mut("status")
-        .and_then(|status| status.get_mut("conditions"))
-        .and_then(Value::as_array_mut);
-    for condition in conditions.into_iter().flatten() {
-        let before = object::condition(old, object::text(condition, "type"))
-            .filter(|before| before["status"] == condition["status"]);
-        let since = before.map_or(time.as_str(), |b| object::text(b, "lastTransitionTime"));
-        object::set_default(condition, "lastTransitionTime", json!(since));
-        object::set_default(condition, "lastUpdateTime", json!(time));
-    }
-}
-
-fn spec_changed(old: &Value, new: &Value) -> bool {
-    let rest = |object: &Value| {
-        let mut object = object.clone();
-        for field in [
-            "metadata",
-            "status",
-            "kind",
-            "apiVersion",
-            kube_api::apply::MARK,
-        ] {
-            object::remove(&mut object, field);
-        }
-        object
-    };
-    rest(old) != rest(new)
-}
-
-/// While an object is being deleted, no finalizer may be added.
-fn finalizers_only_shrink(old: &Value, new: &Value, errors: &mut Vec<FieldError>) {
-    if !object::deleting(old) {
-        return;
-    }
-    let before = object::list(old, "metadata.finalizers");
-    let added: Vec<&Value> = object::list(new, "metadata.finalizers")
-        .iter()
-        .filter(|f| !before.contains(f))
-        .collect();
-    if !added.is_empty() {
-        let names: Vec<String> = added.iter().map(ToString::to_string).collect();
-        errors.push(FieldError::forbidden(
-            "metadata.finalizers",
-            &format!(
-                "no new finalizers can be added if the object is being deleted, found new finalizers []string{{{}}}",
-                names.join(", ")
-            ),
-        ));
-    }
 }

@@ -1,248 +1,183 @@
 //! Watches: a stream of events, one JSON document per line.
+//!
+//! Each watch reads the cache's history at its own pace, so it either gets every event or is told
+//! that its resource version has expired.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use component::now;
+use kube_api::object;
 use kube_api::resources::Resource;
 use serde_json::{Value, json};
-use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep_until};
 use tokio_stream::StreamExt;
 use tokio_stream::wrappers::ReceiverStream;
 
-use super::{Answer, Context, Selection};
-use crate::cache::{Cache, Change, Event, Subscription};
+use super::list_options::ListOptions;
+use super::{Answer, Body, Context, json_response};
+use crate::cache::Event;
 use crate::request::Shape;
 use crate::status::Failure;
 
-/// The interval between bookmark events.
-const BOOKMARK_EVERY: Duration = Duration::from_secs(60);
+const BOOKMARK_INTERVAL: Duration = Duration::from_secs(60);
+/// The last bookmark is sent this long before the watch times out.
+const LAST_BOOKMARK: Duration = Duration::from_secs(2);
 
 struct Watcher {
+    context: Context,
     resource: Arc<Resource>,
-    prefix: String,
-    selection: Selection,
-    shape: Shape,
-    include: String,
-    bookmarks: bool,
-    header_sent: bool,
+    options: ListOptions,
+    /// All events up to this revision have been sent.
+    revision: i64,
+    deadline: Instant,
+    columns_sent: bool,
     out: mpsc::Sender<Bytes>,
 }
 
-/// GET with `watch=true`.
 pub async fn watch(context: &Context, resource: &Arc<Resource>) -> Answer {
-    let selection = Selection::from(context, resource)?;
-    let (sender, receiver) = mpsc::channel::<Bytes>(64);
-    let mut watcher = Watcher {
-        resource: Arc::clone(resource),
-        prefix: resource.key_prefix(&context.info.namespace),
-        selection,
-        shape: context.accept.shape.clone(),
-        include: context
-            .query
-            .get("includeObject")
-            .unwrap_or("Metadata")
-            .to_string(),
-        bookmarks: context.query.truth("allowWatchBookmarks"),
-        header_sent: false,
-        out: sender,
-    };
-    let version = context.query.get("resourceVersion").unwrap_or("");
-    let initial = context.query.truth("sendInitialEvents");
-    let cache = context.app.cache(resource);
-    let since: i64 = if version.is_empty() {
-        0
-    } else {
-        super::options::resource_version(version)?
-    };
-    if version.is_empty() {
-        context.app.fresh(resource).await?;
-    } else if !cache.wait(0, Duration::from_secs(3)).await {
-        return Err(Failure::new(
-            429,
-            "TooManyRequests",
-            "storage is (re)initializing",
-        ));
+    let options = ListOptions::parse(context, resource)?;
+    if context.accept.yaml {
+        let streams =
+            "application/json;stream=watch, application/vnd.kubernetes.protobuf;stream=watch";
+        return Err(Failure::unsupported_media(406, "NotAcceptable", streams));
     }
-    let seconds: u64 = match context
-        .query
-        .get("timeoutSeconds")
-        .and_then(|s| s.parse().ok())
-    {
-        Some(0) | None => 1800 + u64::from(component::random::<1>()[0]) * 7,
-        Some(seconds) => seconds,
+    let since = super::options::resource_version(&options.version)?;
+    let cache = match options.version.as_str() {
+        "" => context.app.fresh(resource).await?,
+        _ => context.app.cache_at(resource, 0).await.map_err(|_| {
+            Failure::new(429, "TooManyRequests", "storage is (re)initializing")
+                .with_details(json!({"retryAfterSeconds": 1}))
+        })?,
     };
-    let stopping = context.app.stopping.subscribe();
-    let work = async move {
-        if since == 0 || initial {
-            let (listed, subscription) = cache.snapshot(&watcher.prefix);
-            for object in &listed.items {
-                if !watcher.initial(object).await {
-                    return;
-                }
-            }
-            if initial && !watcher.bookmark(listed.revision, true).await {
-                return;
-            }
-            watcher.follow(&cache, subscription, stopping).await;
-        } else {
-            match cache.subscribe(since) {
-                Ok(subscription) => watcher.follow(&cache, subscription, stopping).await,
-                Err(oldest) => watcher.expired(since, oldest).await,
-            }
-        }
+    let deadline = Instant::now()
+        + Duration::from_secs(match options.timeout_seconds {
+            0 => 1800 + u64::from(component::random::<1>()[0]) * 7,
+            seconds => seconds,
+        });
+    let initial = options.send_initial_events.unwrap_or(since == 0);
+    let (out, lines) = mpsc::channel(4);
+    let mut watcher = Watcher {
+        context: context.clone(),
+        resource: Arc::clone(resource),
+        options,
+        revision: if since == 0 { cache.revision() } else { since },
+        deadline,
+        columns_sent: false,
+        out: out.clone(),
     };
-    let (kinds, resource) = (context.app.kinds.clone(), Arc::clone(resource));
+    let (app, resource) = (Arc::clone(&context.app), Arc::clone(resource));
     tokio::spawn(async move {
+        let mut stopping = app.stopping.subscribe();
+        let work = async {
+            let Err(failure) = watcher.run(initial).await;
+            watcher.send("ERROR", &failure.to_value()).await;
+        };
         // The stream simply ends; clients start another watch.
         tokio::select! {
-            _ = tokio::time::timeout(Duration::from_secs(seconds), work) => {}
-            () = kinds.removed(&resource) => {}
+            () = work => {}
+            () = sleep_until(deadline) => {}
+            () = out.closed() => {}
+            () = app.kinds.removed(&resource) => {}
+            _ = stopping.changed() => {}
         }
     });
-    let stream = ReceiverStream::new(receiver).map(Ok::<_, std::convert::Infallible>);
-    let mut response = http::Response::new(super::Body::from_stream(stream));
-    let headers = response.headers_mut();
-    headers.insert(
-        "content-type",
-        http::HeaderValue::from_static("application/json"),
-    );
-    headers.insert(
-        "cache-control",
-        http::HeaderValue::from_static("no-cache, private"),
-    );
-    Ok(response)
+    let lines = ReceiverStream::new(lines).map(Ok::<_, std::convert::Infallible>);
+    Ok(json_response(200, &Value::Null).map(|_| Body::from_stream(lines)))
 }
 
 impl Watcher {
-    async fn send(&self, kind: &str, object: &Value) -> bool {
-        let mut line = json!({"type": kind, "object": object})
-            .to_string()
-            .into_bytes();
-        line.push(b'\n');
-        self.out.send(Bytes::from(line)).await.is_ok()
-    }
-
-    async fn emit(&mut self, kind: &str, object: &Value) -> bool {
-        let shown = match &self.shape {
-            Shape::Plain => self.resource.to_served(object),
-            Shape::Metadata(version) => json!({"kind": "PartialObjectMetadata",
-                "apiVersion": format!("meta.k8s.io/{version}"), "metadata": object["metadata"]}),
-            Shape::Table(version) => {
-                let meta = json!({"resourceVersion": kube_api::object::resource_version(object)});
-                let objects = [self.resource.to_served(object)];
-                let mut table = kube_api::table::table(
-                    &self.resource.printer,
-                    &objects,
-                    meta,
-                    &self.include,
-                    version,
-                    now(),
-                );
-                // Only the first event of a watch carries the columns.
-                if self.header_sent {
-                    table["columnDefinitions"] = Value::Null;
+    async fn run(&mut self, initial: bool) -> Result<std::convert::Infallible, Failure> {
+        let cache = self.context.app.cache(&self.resource);
+        if initial {
+            self.context
+                .app
+                .cache_at(&self.resource, self.revision)
+                .await?;
+            let listed = cache.list(&self.resource.key_prefix(&self.context.info.namespace));
+            for object in listed.items {
+                if self.options.matches(&object) {
+                    self.emit("ADDED", &object).await?;
                 }
-                self.header_sent = true;
-                table
             }
+            self.revision = listed.revision;
+            self.bookmark(json!({"annotations": {"k8s.io/initial-events-end": "true"}}))
+                .await?;
+        }
+        let (mut progress, mut bookmark) = (cache.subscribe(), self.next_bookmark());
+        loop {
+            let (events, reached) = cache.events_after(self.revision).map_err(|oldest| {
+                Failure::expired(format!(
+                    "too old resource version: {} ({oldest})",
+                    self.revision
+                ))
+            })?;
+            for event in events {
+                self.event(&event).await?;
+            }
+            self.revision = self.revision.max(reached);
+            if Instant::now() >= bookmark {
+                self.bookmark(json!({})).await?;
+                bookmark = self.next_bookmark();
+            }
+            let _ = tokio::time::timeout_at(bookmark, progress.changed()).await;
+        }
+    }
+
+    fn next_bookmark(&self) -> Instant {
+        let now = Instant::now();
+        let until_last = (self.deadline - now).checked_sub(LAST_BOOKMARK);
+        now + until_last.map_or(BOOKMARK_INTERVAL, |wait| wait.min(BOOKMARK_INTERVAL))
+    }
+
+    async fn send(&self, kind: &str, object: &Value) {
+        let line = format!("{{\"type\":\"{kind}\",\"object\":{object}}}\n");
+        // If the client is gone, the task notices and ends.
+        let _ = self.out.send(line.into()).await;
+    }
+
+    async fn emit(&mut self, kind: &str, object: &Value) -> Result<(), Failure> {
+        let mut shown = self.context.present(&self.resource, object)?;
+        let is_table = matches!(self.context.accept.shape, Shape::Table(_));
+        if is_table && std::mem::replace(&mut self.columns_sent, true) {
+            shown["columnDefinitions"] = Value::Null;
+        }
+        self.send(kind, &shown).await;
+        Ok(())
+    }
+
+    /// An object that enters or leaves the selection is added or deleted for this watch.
+    async fn event(&mut self, event: &Event) -> Result<(), Failure> {
+        let namespace = &self.context.info.namespace;
+        let everywhere = namespace.is_empty() || !self.resource.namespaced;
+        let selected = |object: &&Value| {
+            (everywhere || object::namespace(object) == namespace) && self.options.matches(object)
         };
-        self.send(kind, &shown).await
-    }
-
-    async fn initial(&mut self, object: &Value) -> bool {
-        if !self.selection.matches(object) {
-            return true;
-        }
-        self.emit("ADDED", object).await
-    }
-
-    /// Sends a cache event, translated for this watch's selectors.
-    async fn event(&mut self, event: &Event) -> bool {
-        let key = self.resource.key(
-            kube_api::object::namespace(&event.object),
-            kube_api::object::name(&event.object),
-        );
-        if !key.starts_with(&self.prefix) {
-            return true;
-        }
-        let before = event
-            .previous
-            .as_ref()
-            .is_some_and(|object| self.selection.matches(object));
-        let after = event.change != Change::Deleted && self.selection.matches(&event.object);
-        match (before, after) {
-            (false, true) => self.emit("ADDED", &event.object).await,
-            (true, true) => self.emit("MODIFIED", &event.object).await,
-            (true, false) if event.change == Change::Deleted => {
-                self.emit("DELETED", &event.object).await
-            }
-            (true, false) => {
-                // It left the selection: its last matching state at the new revision.
-                let mut last = event.previous.as_deref().cloned().unwrap_or_default();
-                let revision = Value::from(event.revision.to_string());
-                kube_api::object::set(&mut last, "metadata.resourceVersion", revision);
+        let states = [&event.before, &event.after].map(|state| state.as_deref().filter(selected));
+        match states {
+            [None, None] => Ok(()),
+            [None, Some(after)] => self.emit("ADDED", after).await,
+            [Some(_), Some(after)] => self.emit("MODIFIED", after).await,
+            [Some(before), None] => {
+                let mut last = before.clone();
+                object::set(
+                    &mut last,
+                    "metadata.resourceVersion",
+                    event.revision.to_string().into(),
+                );
                 self.emit("DELETED", &last).await
             }
-            (false, false) => true,
         }
     }
 
-    async fn bookmark(&mut self, revision: i64, initial: bool) -> bool {
-        let mut object = json!({"kind": self.resource.kind,
-            "apiVersion": self.resource.api_version(),
-            "metadata": {"resourceVersion": revision.to_string(), "creationTimestamp": null}});
-        if initial {
-            object["metadata"]["annotations"] = json!({"k8s.io/initial-events-end": "true"});
+    async fn bookmark(&mut self, mut metadata: Value) -> Result<(), Failure> {
+        if !self.context.query.truth("allowWatchBookmarks") {
+            return Ok(());
         }
-        if self.shape == Shape::Plain {
-            self.send("BOOKMARK", &object).await
-        } else {
-            self.emit("BOOKMARK", &object).await
-        }
-    }
-
-    async fn follow(
-        &mut self,
-        cache: &Arc<Cache>,
-        mut subscription: Subscription,
-        mut stopping: tokio::sync::watch::Receiver<bool>,
-    ) {
-        for event in std::mem::take(&mut subscription.backlog) {
-            if !self.event(&event).await {
-                return;
-            }
-        }
-        let mut tick = tokio::time::interval(BOOKMARK_EVERY);
-        tick.tick().await;
-        loop {
-            let out = self.out.clone();
-            tokio::select! {
-                received = subscription.live.recv() => match received {
-                    Ok(event) if event.revision > subscription.revision => {
-                        if !self.event(&event).await {
-                            return;
-                        }
-                    }
-                    Ok(_) => {}
-                    // Too slow, or the cache is gone: the client starts over.
-                    Err(RecvError::Lagged(_) | RecvError::Closed) => return,
-                },
-                _ = tick.tick() => {
-                    if self.bookmarks && !self.bookmark(cache.revision(), false).await {
-                        return;
-                    }
-                }
-                () = out.closed() => return,
-                _ = stopping.changed() => return,
-            }
-        }
-    }
-
-    async fn expired(&self, since: i64, oldest: i64) {
-        let failure = Failure::expired(format!("too old resource version: {since} ({oldest})"));
-        self.send("ERROR", &failure.to_value()).await;
+        metadata["resourceVersion"] = self.revision.to_string().into();
+        let mut object = self.resource.to_stored(self.resource.blank());
+        object["metadata"] = metadata;
+        self.emit("BOOKMARK", &object).await
     }
 }

@@ -46,15 +46,6 @@ pub(super) fn client(
     })
 }
 
-/// A client certificate verifier for the CA in a flag; `None` if the flag isn't set.
-pub(super) fn clients(flags: &Flags, name: &str) -> Result<Option<Fresh<Roots>>, String> {
-    let open = |path: &str| {
-        let path = PathBuf::from(path);
-        Fresh::new(vec![path.clone()], move || Roots::load(&path))
-    };
-    flags.get(name).map(open).transpose()
-}
-
 /// The server's own TLS configuration.
 pub(super) fn server(flags: &Flags) -> Result<Fresh<ServerConfig>, String> {
     let pair = pair(flags, "tls-cert-file", "tls-private-key-file")?
@@ -68,4 +59,16 @@ pub(super) fn server(flags: &Flags) -> Result<Fresh<ServerConfig>, String> {
         let clients = clients.map_or(ClientAuth::None, ClientAuth::Request);
         Ok(tls::server(read(&pair)?, clients))
     })
+}
+
+/// The TLS configuration for etcd. Without `--etcd-cafile`, the system's CAs are trusted.
+pub(super) fn etcd(flags: &Flags) -> Result<Fresh<ClientConfig>, String> {
+    let [cert, key] = ["etcd-certfile", "etcd-keyfile"].map(|name| flags.get(name).unwrap_or(""));
+    if cert.is_empty() != key.is_empty() {
+        return Err(format!(
+            "KeyFile and CertFile must both be present[key: {key}, cert: {cert}]"
+        ));
+    }
+    let roots = roots(flags, "etcd-cafile")?.unwrap_or_else(Roots::system);
+    client(flags, Some(roots), "etcd-certfile", "etcd-keyfile")
 }

@@ -2,7 +2,7 @@
 //! scripts.
 //!
 //! Reference: cobra 1.8 (`completions.go`) and `kubectl/pkg/util/completion` of
-//! Kubernetes 1.32.
+//! Kubernetes 1.37.
 
 mod arguments;
 mod values;

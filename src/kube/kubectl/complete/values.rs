@@ -10,9 +10,10 @@ use kube_api::kubeconfig::Section;
 use kube_api::object::{list, text};
 
 /// The output formats of `get`.
-const FORMATS: [&str; 13] = [
+const FORMATS: [&str; 14] = [
     "json",
     "yaml",
+    "kyaml",
     "name",
     "go-template",
     "go-template-file",

@@ -73,8 +73,8 @@ async fn invalid_command_lines_are_explained() {
             "unknown command \"foo\"\nSee 'kubectl rollout -h' for help and examples",
         ),
         (
-            "auth reconcile -f x",
-            "'kubectl auth reconcile' is not supported by this kubectl: use 'kubectl apply -f FILE' for roles and bindings",
+            "kustomize .",
+            "'kubectl kustomize' is not supported by this kubectl: it can't build kustomizations",
         ),
         (
             "create cronjob",

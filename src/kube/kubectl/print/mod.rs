@@ -1,6 +1,7 @@
 //! Output formats.
 
 pub mod columns;
+mod kyaml;
 pub mod sort;
 pub mod table;
 pub mod tabwriter;
@@ -24,6 +25,8 @@ pub enum Format {
     Json,
     /// YAML.
     Yaml,
+    /// YAML in flow style.
+    Kyaml,
     /// `kind.group/name`.
     Name,
     /// A JSONPath template.
@@ -36,8 +39,8 @@ pub enum Format {
     Columns(columns::Columns),
 }
 
-const GENERAL: &str = "go-template,go-template-file,json,jsonpath,jsonpath-as-json,jsonpath-file,name,template,templatefile,yaml";
-const GET: &str = "custom-columns,custom-columns-file,go-template,go-template-file,json,jsonpath,jsonpath-as-json,jsonpath-file,name,template,templatefile,wide,yaml";
+const GENERAL: &str = "go-template,go-template-file,json,jsonpath,jsonpath-as-json,jsonpath-file,kyaml,name,template,templatefile,yaml";
+const GET: &str = "custom-columns,custom-columns-file,go-template,go-template-file,json,jsonpath,jsonpath-as-json,jsonpath-file,kyaml,name,template,templatefile,wide,yaml";
 
 /// Formats that want a template: after `=`, or by `--template`.
 const TEMPLATED: &[&str] = &[
@@ -87,7 +90,7 @@ impl Format {
         let lower = name.to_lowercase();
         let name = match lower.as_str() {
             "" if !template.is_empty() => "go-template",
-            plain @ ("json" | "yaml" | "name") => plain,
+            plain @ ("json" | "yaml" | "kyaml" | "name") => plain,
             _ => name,
         };
         if value.is_empty() && templated(&name) {
@@ -119,6 +122,7 @@ impl Format {
             "wide" if get => Self::Wide,
             "json" => Self::Json,
             "yaml" => Self::Yaml,
+            "kyaml" => Self::Kyaml,
             "name" => Self::Name,
             "jsonpath" => Self::JsonPath(jsonpath(value)?, value.to_owned()),
             "jsonpath-file" => {
@@ -154,15 +158,8 @@ impl Format {
     pub fn render(&self, cx: &Cx, object: &Value) -> Outcome<String> {
         Ok(match self {
             Self::Plain | Self::Wide => String::new(),
-            // Objects that kubectl generates or decodes are typed, so they print in struct order.
-            Self::Json
-                if matches!(cx.command, "run" | "expose" | "autoscale")
-                    || cx.command.starts_with("create ")
-                    || cx.command.starts_with("set ") =>
-            {
-                kube_api::typed::json_pretty(&self.shown(cx, object))
-            }
-            Self::Json => go::json::pretty(&self.shown(cx, object)),
+            Self::Json => json(cx, &self.shown(cx, object)),
+            Self::Kyaml => kyaml::from_json(&json(cx, &self.shown(cx, object))),
             Self::Yaml => go::yaml::to_string(&self.shown(cx, object)),
             Self::Name => names(object),
             Self::JsonPath(path, text) => path
@@ -213,6 +210,51 @@ impl Format {
         }
         object
     }
+}
+
+/// Objects that Google's kubectl generates or decodes are typed, so they print in struct order.
+fn json(cx: &Cx, object: &Value) -> String {
+    let order = match cx.command.split_once(' ').unwrap_or((cx.command, "")) {
+        ("create", "") => return go::json::pretty(object),
+        (
+            "run" | "expose" | "autoscale" | "create" | "set" | "rollout" | "auth" | "cluster-info"
+            | "events",
+            _,
+        ) => {
+            return kube_api::typed::json_pretty(object);
+        }
+        ("api-resources", _) => {
+            "name singularName namespaced group version kind apiVersion groupVersion verbs shortNames"
+        }
+        ("config", _) => {
+            "kind apiVersion name server tls-server-name insecure-skip-tls-verify clusters users contexts cluster user"
+        }
+        ("kuberc", _) => "kind apiVersion defaults name command prependArgs",
+        _ => return go::json::pretty(object),
+    };
+    json_in_order(object, order, "\n") + "\n"
+}
+
+/// Indented JSON in which the fields named in `order` come first.
+fn json_in_order(value: &Value, order: &str, newline: &str) -> String {
+    let inner = format!("{newline}    ");
+    let render = |value| json_in_order(value, order, &inner);
+    let (open, lines, close): (_, Vec<String>, _) = match value {
+        Value::Array(items) if !items.is_empty() => ('[', items.iter().map(render).collect(), ']'),
+        Value::Object(map) if !map.is_empty() => {
+            let mut fields = Vec::from_iter(map);
+            fields.sort_by_key(|(key, _)| order.split(' ').take_while(|name| name != key).count());
+            let lines = fields
+                .into_iter()
+                .map(|(key, value)| format!("{}: {}", json!(key), render(value)));
+            ('{', lines.collect(), '}')
+        }
+        _ => return go::json::compact(value),
+    };
+    format!(
+        "{open}{inner}{}{newline}{close}",
+        lines.join(&format!(",{inner}"))
+    )
 }
 
 fn strip_managed_fields(object: &mut Value) {
@@ -359,15 +401,15 @@ pub fn dry_run(cx: &Cx) -> Outcome<DryRun> {
         "client" => Ok(DryRun::Client),
         "server" => Ok(DryRun::Server),
         "unchanged" => {
-            deprecated("helpers.go:702", "", "client");
+            deprecated("helpers.go:714", "", "client");
             Ok(DryRun::Client)
         }
         other @ ("true" | "false" | "t" | "f" | "1" | "0") => {
             let on = matches!(other, "true" | "t" | "1");
             let (place, better) = if on {
-                ("helpers.go:716", "client")
+                ("helpers.go:728", "client")
             } else {
-                ("helpers.go:719", "none")
+                ("helpers.go:731", "none")
             };
             deprecated(place, &format!("={other}"), better);
             Ok(if on { DryRun::Client } else { DryRun::None })

@@ -1,6 +1,6 @@
 //! Prints server-side tables (`meta.k8s.io/v1` `Table`).
 //!
-//! Reference: `cli-runtime/pkg/printers/tableprinter.go` of Kubernetes 1.32.
+//! Reference: `cli-runtime/pkg/printers/tableprinter.go` of Kubernetes 1.37.
 
 use kube_api::object::{list, text};
 use serde_json::Value;

@@ -35,7 +35,10 @@ pub async fn follow(cx: &Cx, item: &Item, restart: &str) -> Outcome {
             json!({"kind": "DeleteOptions", "apiVersion": "v1", "propagationPolicy": "Background"});
         cx.client()?.delete(&item.path(), &options).await?;
         if !cx.bool("quiet") {
-            say(format!("pod \"{}\" deleted", item.name))?;
+            say(format!(
+                "pod \"{}\" deleted from {} namespace",
+                item.name, item.namespace
+            ))?;
         }
     }
     outcome

@@ -1,6 +1,6 @@
 //! `kubectl auth can-i`, `kubectl auth whoami`.
 //!
-//! Reference: `kubectl/pkg/cmd/auth` of Kubernetes 1.32.
+//! Reference: `kubectl/pkg/cmd/auth` of Kubernetes 1.37.
 
 use crate::command::{Action, Command};
 use crate::cx::{Cx, put, say};
@@ -24,8 +24,8 @@ pub static AUTH: Command = Command {
     ],
     children: &[
         &CAN_I,
+        &super::reconcile::RECONCILE,
         &WHOAMI,
-        &Command::unsupported("auth reconcile", "use 'kubectl apply -f FILE' for roles and bindings"),
     ],
     ..Command::EMPTY
 };
@@ -138,7 +138,7 @@ async fn decide(cx: &Cx, verb: &str, what: &str) -> Outcome {
     if !known {
         eprintln!("Warning: verb '{verb}' is not a known verb\n");
     }
-    let review = json!({"apiVersion": "authorization.k8s.io/v1", "kind": "SelfSubjectAccessReview", "metadata": {"creationTimestamp": null}, "spec": spec});
+    let review = json!({"apiVersion": "authorization.k8s.io/v1", "kind": "SelfSubjectAccessReview", "metadata": {}, "spec": spec});
     let answer = cx
         .client()?
         .post(
@@ -203,7 +203,7 @@ fn warn(cx: &Cx, kind: &str, _: &str) {
 }
 
 async fn rules(cx: &Cx) -> Outcome {
-    let review = json!({"apiVersion": "authorization.k8s.io/v1", "kind": "SelfSubjectRulesReview", "metadata": {"creationTimestamp": null}, "spec": {"namespace": cx.namespace()?}});
+    let review = json!({"apiVersion": "authorization.k8s.io/v1", "kind": "SelfSubjectRulesReview", "metadata": {}, "spec": {"namespace": cx.namespace()?}});
     let answer = cx
         .client()?
         .post(&resources::SELF_SUBJECT_RULES_REVIEWS.path("", ""), &review)
@@ -306,14 +306,13 @@ fn rule_rows(answer: &Value) -> Vec<Row> {
 /// # Errors
 /// A request fails.
 async fn whoami(cx: &Cx) -> Outcome {
-    let review = json!({"apiVersion": "authentication.k8s.io/v1", "kind": "SelfSubjectReview", "metadata": {"creationTimestamp": null}});
-    let mut answer = cx
+    let review = json!({"apiVersion": "authentication.k8s.io/v1", "kind": "SelfSubjectReview", "metadata": {}});
+    let answer = cx
         .client()?
         .post(&resources::SELF_SUBJECT_REVIEWS.path("", ""), &review)
         .await?;
     let format = Format::from_flags(cx, false)?;
     // A typed object has the field, whether it is set or not.
-    kube_api::object::set_default(&mut answer, "metadata.creationTimestamp", Value::Null);
     if !matches!(format, Format::Plain) {
         return put(&format.render(cx, &answer)?);
     }

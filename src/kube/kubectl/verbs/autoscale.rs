@@ -1,6 +1,6 @@
 //! `kubectl autoscale`.
 //!
-//! Reference: `kubectl/pkg/cmd/autoscale` of Kubernetes 1.32.
+//! Reference: `kubectl/pkg/cmd/autoscale` of Kubernetes 1.37.
 
 use super::run::make;
 use crate::command::{Action, Arguments, Command};
@@ -8,7 +8,7 @@ use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
 use crate::flags;
 use crate::print::{DryRun, Results, dry_run};
-use crate::source::{self, Item, Wanted};
+use crate::source::{self, Wanted};
 use go::pflag::{Flag, Kind};
 use kube_api::resources;
 use serde_json::{Value, json};
@@ -17,17 +17,20 @@ use serde_json::{Value, json};
 pub static AUTOSCALE: Command = Command {
     path: "autoscale",
     about: "Auto-scale a deployment, replica set, stateful set, or replication controller",
-    usage: "(-f FILENAME | TYPE NAME | TYPE/NAME) [--min=MINPODS] --max=MAXPODS [--cpu-percent=CPU]",
+    usage: "(-f FILENAME | TYPE NAME | TYPE/NAME) [--min=MINPODS] --max=MAXPODS [--cpu=CPU] [--memory=MEMORY]",
     flags: &[flags::PRINTING, flags::FILES, &[
         flags::DRY_RUN, flags::FIELD_MANAGER.default("kubectl-autoscale"), flags::RECORD,
         flags::SAVE_CONFIG,
-        Flag::new("cpu-percent", Kind::Int, "-1", "The target average CPU usage, as a percentage of the Pods' requests."),
+        Flag::new("cpu-percent", Kind::Int, "-1", "The target average CPU usage, as a percentage of the Pods' requests.")
+            .deprecated("Use --cpu with percentage or resource quantity format (e.g., '70%' for utilization or '500m' for milliCPU)."),
+        Flag::new("cpu", Kind::Text, "", "The target average CPU usage: a share of the requests (70%) or an amount (500m)."),
+        Flag::new("memory", Kind::Text, "", "The target average memory usage: a share of the requests (70%) or an amount (200Mi)."),
         Flag::new("max", Kind::Int, "-1", "The maximum number of replicas.").required(),
         Flag::new("min", Kind::Int, "-1", "The minimum number of replicas. A negative value uses the server's default."),
         Flag::new("name", Kind::Text, "", "The autoscaler's name. Defaults to the scaled object's name."),
     ]],
     examples: &[
-        ("Scale between two and five replicas based on CPU usage", "autoscale deployment web --min=2 --max=5 --cpu-percent=80"),
+        ("Scale between two and five replicas based on CPU usage", "autoscale deployment web --min=2 --max=5 --cpu=80%"),
         ("Only print the manifest", "autoscale deployment web --max=5 --dry-run=client -o yaml"),
     ],
     arguments: Arguments::Objects(&["deployment", "replicaset", "replicationcontroller", "statefulset"]),
@@ -51,6 +54,7 @@ async fn autoscale(cx: &Cx) -> Outcome {
             "--max=MAXPODS must be larger or equal to --min=MINPODS, max: {most}, min: {least}"
         ));
     }
+    let metrics = metrics(cx)?;
     let results = Results::new(cx)?;
     let (items, errors) = source::resolve(
         cx,
@@ -81,42 +85,67 @@ async fn autoscale(cx: &Cx) -> Outcome {
         if least > 0 {
             spec["minReplicas"] = Value::from(least);
         }
-        if cx.flags.int("cpu-percent") >= 0 {
-            spec["metrics"] = json!([{"type": "Resource", "resource": {"name": "cpu", "target": {
-                "type": "Utilization", "averageUtilization": cx.flags.int("cpu-percent")}}}]);
+        if !metrics.is_empty() {
+            spec["metrics"] = json!(metrics);
         }
         let object = json!({
             "apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler",
-            "metadata": {"creationTimestamp": null, "name": name}, "spec": spec,
+            "metadata": {"name": name}, "spec": spec,
+            "status": {"currentMetrics": null, "desiredReplicas": 0},
         });
-        if dry_run(cx)? == DryRun::Client {
-            results.print(res, &first_version(cx, &item, &name), "autoscaled")?;
-            continue;
-        }
-        let created = make(cx, res, object).await?;
-        results.print(res, &created, "autoscaled")?;
+        let created = make(cx, res, object)
+            .await
+            .map_err(|e| after_fallback(cx, e))?;
+        let is_local = dry_run(cx)? == DryRun::Client;
+        results.print(
+            res,
+            &created,
+            if is_local { "created" } else { "autoscaled" },
+        )?;
     }
     Ok(())
 }
 
-/// The object in the form of `autoscaling/v1`, which Google's kubectl 1.32
-/// prints in a dry run.
-fn first_version(cx: &Cx, item: &Item, name: &str) -> Value {
-    let mut spec = json!({
-        "maxReplicas": cx.flags.int("max"),
-        "scaleTargetRef": {"apiVersion": item.res.api_version(), "kind": item.res.kind, "name": item.name},
-    });
-    for (flag, field, least) in [
-        ("min", "minReplicas", 1),
-        ("cpu-percent", "targetCPUUtilizationPercentage", 0),
+/// Google's kubectl retries with `autoscaling/v1`, and loses the server's error if it can't.
+fn after_fallback(cx: &Cx, error: Error) -> Error {
+    let why = match (cx.text("cpu"), cx.text("memory")) {
+        ("", _) => "empty input",
+        (cpu, "") if cpu.ends_with('%') => return error,
+        _ => "%!w(<nil>)",
+    };
+    Error::Message(format!(
+        "failed to create autoscaling/v2 HPA and the configuration is incompatible with autoscaling/v1: {why}"
+    ))
+}
+
+fn metrics(cx: &Cx) -> Outcome<Vec<Value>> {
+    let cpu = match (cx.flags.int("cpu-percent"), cx.text("cpu")) {
+        (..=0, cpu) => cpu.to_owned(),
+        (percent, "") => format!("{percent}%"),
+        _ => return fail("--cpu-percent and --cpu are mutually exclusive"),
+    };
+    let mut metrics = Vec::new();
+    for (name, text, unit) in [
+        ("cpu", cpu.trim(), "m"),
+        ("memory", cx.text("memory").trim(), "Mi"),
     ] {
-        if cx.flags.int(flag) >= least {
-            spec[field] = Value::from(cx.flags.int(flag));
-        }
+        let target = if text.is_empty() {
+            continue;
+        } else if let Some(number) = text.strip_suffix('%') {
+            let Ok(percent @ 0..) = number.parse::<i32>() else {
+                return fail(format!("invalid percentage value: {number}"));
+            };
+            json!({"type": "Utilization", "averageUtilization": percent})
+        } else {
+            let amount = text
+                .parse::<f64>()
+                .map_or(text.to_owned(), |number| format!("{number}{unit}"));
+            let Some(amount) = kube_api::quantity::Quantity::parse(&amount) else {
+                return fail(format!("invalid resource {name} value: {text}"));
+            };
+            json!({"type": "AverageValue", "averageValue": amount.to_string()})
+        };
+        metrics.push(json!({"type": "Resource", "resource": {"name": name, "target": target}}));
     }
-    json!({
-        "apiVersion": "autoscaling/v1", "kind": "HorizontalPodAutoscaler",
-        "metadata": {"creationTimestamp": null, "name": name}, "spec": spec,
-        "status": {"currentReplicas": 0, "desiredReplicas": 0},
-    })
+    Ok(metrics)
 }

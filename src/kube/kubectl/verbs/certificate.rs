@@ -1,6 +1,6 @@
 //! `kubectl certificate`.
 //!
-//! Reference: `kubectl/pkg/cmd/certificates` of Kubernetes 1.32.
+//! Reference: `kubectl/pkg/cmd/certificates` of Kubernetes 1.37.
 
 use crate::command::{Action, Command};
 use crate::cx::Cx;

@@ -1,20 +1,21 @@
 //! `kubectl api-resources`, `api-versions`, `cluster-info` and `options`.
 //!
 //! Reference: the packages of these names in `kubectl/pkg/cmd` of Kubernetes
-//! 1.32.
+//! 1.37.
 
 use crate::command::{Action, Command};
 use crate::cx::{Cx, put, say};
 use crate::discovery;
 use crate::error::{Outcome, fail};
 use crate::flags;
-use crate::print::tabwriter::LIST;
+use crate::mapping::Res;
+use crate::print::{Format, tabwriter::LIST};
 use go::pflag::{Flag, Kind};
 use kube_api::object::{list, text};
 use kube_api::request::Target;
 use kube_api::resources;
 use owo_colors::Style;
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::io::IsTerminal as _;
 
 #[rustfmt::skip]
@@ -23,12 +24,12 @@ pub static API_RESOURCES: Command = Command {
     about: "Print the supported API resources on the server",
     usage: "[flags]",
     flags: &[&[
-        flags::NO_HEADERS,
+        flags::NO_HEADERS, flags::SHOW_MANAGED_FIELDS,
         Flag::new("api-group", Kind::Text, "", "Only show resources in this API group. Use '' for the core group."),
         Flag::new("cached", Kind::Bool, "false", flags::NO_EFFECT),
         Flag::new("categories", Kind::List, "", "Only show resources in this category, e.g. all."),
         Flag::new("namespaced", Kind::Bool, "true", "Only show namespaced resources or, if false, cluster-scoped ones."),
-        Flag::new("output", Kind::Text, "", "Output format: name or wide.").short('o'),
+        Flag::new("output", Kind::Text, "", "Output format: name, wide, json, yaml or kyaml.").short('o'),
         Flag::new("sort-by", Kind::Text, "", "Sort the list by name or kind."),
         Flag::new("verbs", Kind::List, "", "Only show resources that support all of these comma-separated verbs."),
     ]],
@@ -60,7 +61,7 @@ pub static CLUSTER_INFO: Command = Command {
         ("Show the API server's address", "cluster-info"),
     ],
     children: &[
-        &Command::unsupported("cluster-info dump", "use 'kubectl get' and 'kubectl logs' instead"),
+        &super::dump::DUMP,
     ],
     action: Action::Run(|cx| Box::pin(cluster_info(cx))),
     ..Command::EMPTY
@@ -79,18 +80,18 @@ pub static OPTIONS: Command = Command {
 /// # Errors
 /// The arguments are invalid or a request fails.
 async fn api_resources(cx: &Cx) -> Outcome {
+    refuse_arguments(cx)?;
     let output = cx.text("output");
-    if !matches!(output, "" | "wide" | "name") {
-        return fail(format!("--output {output} is not available"));
+    if !matches!(output, "" | "wide" | "name" | "json" | "yaml" | "kyaml") {
+        return fail(format!(
+            "unable to match a printer suitable for the output format {output:?}, allowed formats are: json,kyaml,name,wide,yaml"
+        ));
     }
     if !matches!(cx.text("sort-by"), "" | "name" | "kind") {
         return fail("--sort-by accepts only name or kind");
     }
-    let asked = discovery::ask(cx, 1).await;
-    let mut all = match asked {
-        Ok(()) => discovery::discover(cx).await?.preferred(),
-        Err(_) => Vec::new(),
-    };
+    discovery::ask(cx, 1).await?;
+    let mut all = discovery::discover(cx).await?.preferred();
     let wants_group = cx.flags.given("api-group");
     all.retain(|r| {
         (!wants_group || r.group == cx.text("api-group"))
@@ -105,6 +106,30 @@ async fn api_resources(cx: &Cx) -> Outcome {
         "kind" => all.sort_by(|a, b| a.kind.cmp(&b.kind)),
         _ => all.sort_by(|a, b| (&a.group, &a.plural).cmp(&(&b.group, &b.plural))),
     }
+    put(&match output {
+        "" | "wide" | "name" => resource_table(cx, &all),
+        _ => Format::from_flags(cx, false)?.render(cx, &resource_list(&all))?,
+    })
+}
+
+fn resource_list(all: &[Res]) -> Value {
+    let entries = all.iter().map(|r| {
+        let mut entry = json!({
+            "name": r.plural, "singularName": r.kind.to_lowercase(), "namespaced": r.namespaced,
+            "group": r.group, "version": r.version, "kind": r.kind, "verbs": r.verbs,
+            "shortNames": r.short_names, "categories": r.categories,
+        });
+        if let Some(fields) = entry.as_object_mut() {
+            fields.retain(|_, value| *value != "" && *value != json!([]));
+        }
+        entry
+    });
+    let entries = (!all.is_empty()).then(|| Value::from_iter(entries));
+    json!({"kind": "APIResourceList", "apiVersion": "v1", "groupVersion": "", "resources": entries})
+}
+
+fn resource_table(cx: &Cx, all: &[Res]) -> String {
+    let output = cx.text("output");
     let mut rows = String::new();
     if output != "name" && !cx.bool("no-headers") {
         rows.push_str("NAME\tSHORTNAMES\tAPIVERSION\tNAMESPACED\tKIND");
@@ -137,8 +162,7 @@ async fn api_resources(cx: &Cx) -> Outcome {
         }
         rows.push('\n');
     }
-    put(&LIST.format(&rows))?;
-    asked
+    LIST.format(&rows)
 }
 
 /// Runs `api-versions`.
@@ -146,6 +170,7 @@ async fn api_resources(cx: &Cx) -> Outcome {
 /// # Errors
 /// A request fails.
 async fn api_versions(cx: &Cx) -> Outcome {
+    refuse_arguments(cx)?;
     let words = "couldn't get available api versions from server:";
     let known = discovery::ask(cx, 1).await;
     known.map_err(|e| e.behind(words))?;
@@ -166,6 +191,16 @@ async fn api_versions(cx: &Cx) -> Outcome {
     put(&(versions.join("\n") + "\n"))
 }
 
+fn refuse_arguments(cx: &Cx) -> Outcome {
+    match cx.args() {
+        [] => Ok(()),
+        args => flags::usage(
+            cx.command,
+            format!("unexpected arguments: [{}]", args.join(" ")),
+        ),
+    }
+}
+
 const MORE_HELP: &str =
     "\nTo further debug and diagnose cluster problems, use 'kubectl cluster-info dump'.";
 
@@ -174,11 +209,6 @@ const MORE_HELP: &str =
 /// # Errors
 /// A request fails.
 async fn cluster_info(cx: &Cx) -> Outcome {
-    if cx.args().first().is_some_and(|a| a == "dump") {
-        return fail(
-            "'kubectl cluster-info dump' is not supported by this kubectl: use 'kubectl get' and 'kubectl logs'",
-        );
-    }
     let path = Target::new(resources::SERVICES.path("kube-system", ""))
         .with("labelSelector", "kubernetes.io/cluster-service=true")
         .finish();

@@ -1,6 +1,6 @@
 //! `kubectl completion`: the scripts of `go::completion`.
 //!
-//! Reference: `kubectl/pkg/cmd/completion/completion.go` of Kubernetes 1.32.
+//! Reference: `kubectl/pkg/cmd/completion/completion.go` of Kubernetes 1.37.
 
 use crate::command::{Action, Arguments, Command};
 use crate::cx::{Cx, put};

@@ -1,6 +1,6 @@
 //! `kubectl delete`.
 //!
-//! Reference: `kubectl/pkg/cmd/delete/delete.go` of Kubernetes 1.32.
+//! Reference: `kubectl/pkg/cmd/delete/delete.go` of Kubernetes 1.37.
 
 use super::until;
 use crate::command::{Action, Arguments, Command};
@@ -112,22 +112,22 @@ async fn run(cx: &Cx) -> Outcome {
             "unexpected -o output mode: {output}. We only support '-o name'"
         ));
     }
-    if cx.bool("interactive") {
-        return fail("--interactive is not supported by this kubectl");
-    }
     let options = options(cx)?;
     let wanted = Wanted {
         by_selector: true,
         fetch: false,
     };
     let (items, mut errors) = source::resolve(cx, cx.args(), wanted).await?;
+    if cx.bool("interactive") && !items.is_empty() && !is_confirmed(&items)? {
+        return say("deletion is cancelled");
+    }
     let scoped = cx.bool("all-namespaces") || cx.namespace_enforced();
     if scoped && items.iter().any(|i| !i.res.namespaced) {
         eprintln!(
             "Warning: deleting cluster-scoped resources, not scoped to the provided namespace"
         );
     }
-    if options.grace == 0 && options.dry_run == DryRun::None && cx.bool("force") {
+    if options.grace == 0 && cx.bool("force") {
         eprintln!(
             "Warning: Immediate deletion does not wait for confirmation that the running resource has been terminated. The resource may continue to run on the cluster indefinitely."
         );
@@ -166,6 +166,15 @@ async fn run(cx: &Cx) -> Outcome {
     Error::collect(errors)
 }
 
+fn is_confirmed(items: &[Item]) -> Outcome<bool> {
+    say(format!(
+        "You are about to delete the following {} resource(s):",
+        items.len()
+    ))?;
+    items.iter().try_for_each(|item| say(item.display()))?;
+    crate::cx::confirm("Do you want to continue?")
+}
+
 fn options(cx: &Cx) -> Outcome<Options> {
     let mut grace = cx.flags.int("grace-period");
     if cx.bool("now") {
@@ -193,7 +202,6 @@ fn options(cx: &Cx) -> Outcome<Options> {
 /// Deletes an object and returns its UID, if the server reports it.
 pub async fn delete_one(cx: &Cx, item: &Item, options: &Options) -> Outcome<String> {
     if options.dry_run == DryRun::Client {
-        cx.client()?.get(&item.path()).await?;
         return Ok(String::new());
     }
     let path = with_dry_run(Target::new(item.path()), options.dry_run).finish();
@@ -206,7 +214,8 @@ pub async fn delete_one(cx: &Cx, item: &Item, options: &Options) -> Outcome<Stri
     Ok(uid.as_str().unwrap_or_default().to_owned())
 }
 
-fn announce(cx: &Cx, item: &Item, options: &Options) -> Outcome {
+/// Reports that an object was deleted.
+pub fn announce(cx: &Cx, item: &Item, options: &Options) -> Outcome {
     if cx.text("output") == "name" {
         return say(item.display());
     }
@@ -215,13 +224,17 @@ fn announce(cx: &Cx, item: &Item, options: &Options) -> Outcome {
     } else {
         "deleted"
     };
+    let place = match item.namespace.as_str() {
+        "" => String::new(),
+        namespace => format!(" from {namespace} namespace"),
+    };
     let suffix = match options.dry_run {
         DryRun::None => "",
         DryRun::Client => " (dry run)",
         DryRun::Server => " (server dry run)",
     };
     say(format!(
-        "{} \"{}\" {forced}{suffix}",
+        "{} \"{}\" {forced}{place}{suffix}",
         item.res.printed(),
         item.name
     ))

@@ -1,14 +1,15 @@
 //! `kubectl diff`.
 //!
-//! Reference: `kubectl/pkg/cmd/diff/diff.go` of Kubernetes 1.32.
+//! Reference: `kubectl/pkg/cmd/diff/diff.go` of Kubernetes 1.37.
 
+use super::apply::{self, prune};
 use crate::command::{Action, Command};
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
 use crate::flags;
-use crate::print::DryRun;
-use crate::source;
+use crate::source::{self, Item};
 use go::pflag::{Flag, Kind};
+use kube_api::object;
 use serde_json::Value;
 use std::path::Path;
 
@@ -21,8 +22,9 @@ pub static DIFF: Command = Command {
         flags::FIELD_MANAGER, flags::FORCE_CONFLICTS, flags::SELECTOR, flags::SERVER_SIDE,
         flags::SHOW_MANAGED_FIELDS,
         Flag::new("concurrency", Kind::Int, "1", flags::NO_EFFECT),
-        Flag::new("prune", Kind::Bool, "false", flags::NO_EFFECT),
-        Flag::new("prune-allowlist", Kind::Array, "", flags::NO_EFFECT),
+        Flag::new("prune", Kind::Bool, "false", "Also show what 'apply --prune' would delete."),
+        Flag::new("show-secrets", Kind::Bool, "false", "Don't mask the values of Secrets."),
+        Flag::new("prune-allowlist", Kind::Array, "", "A type to prune instead of the default ones, as GROUP/VERSION/KIND. Can be repeated."),
     ]],
     examples: &[
         ("Show what 'kubectl apply' would change", "diff -f web.yaml"),
@@ -40,29 +42,18 @@ pub async fn run(cx: &Cx) -> Outcome {
     if !cx.flags.has_files() && !cx.flags.given("kustomize") {
         return fail("must specify one of -f and -k");
     }
+    if !cx.args().is_empty() {
+        return flags::usage(
+            "diff",
+            format!("Unexpected args: [{}]", cx.args().join(" ")),
+        );
+    }
+    if cx.bool("force-conflicts") && !cx.bool("server-side") {
+        return fail("--force-conflicts only works with --server-side");
+    }
     let live = tempfile::Builder::new().prefix("LIVE-").tempdir()?;
     let merged = tempfile::Builder::new().prefix("MERGED-").tempdir()?;
-    for item in source::from_files(cx).await? {
-        let name = format!(
-            "{}{}.{}.{}.{}",
-            if item.res.group.is_empty() {
-                String::new()
-            } else {
-                format!("{}.", item.res.group)
-            },
-            item.res.version,
-            item.res.kind,
-            item.namespace,
-            item.name
-        );
-        match cx.client()?.get(&item.path()).await {
-            Ok(object) => write(live.path(), &name, &object)?,
-            Err(e) if e.is_not_found() => {}
-            Err(e) => return Err(e),
-        }
-        let (object, _) = super::apply::preview(cx, &item, DryRun::Server).await?;
-        write(merged.path(), &name, &object)?;
-    }
+    write_versions(cx, live.path(), merged.path()).await?;
     let external = std::env::var("KUBECTL_EXTERNAL_DIFF").unwrap_or_default();
     let mut words = external.split_whitespace();
     let program = words.next().unwrap_or("diff");
@@ -97,27 +88,79 @@ pub fn worse(e: Error) -> Error {
     Error::Exit(2)
 }
 
-/// An object as YAML; secret values are masked.
-fn write(directory: &Path, name: &str, object: &Value) -> Outcome {
-    let mut object = object.clone();
-    if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
-        metadata.remove("managedFields");
-        if let Some(annotations) = metadata
-            .get_mut("annotations")
-            .and_then(Value::as_object_mut)
-        {
-            annotations.remove(super::LAST_APPLIED);
-            if annotations.is_empty() {
-                metadata.remove("annotations");
-            }
+/// Writes each object as it is to `live`, and as it would be to `merged`.
+async fn write_versions(cx: &Cx, live: &Path, merged: &Path) -> Outcome {
+    let items = source::from_files(cx).await?;
+    let mut applied = Vec::new();
+    for item in &items {
+        let mut before = match cx.client()?.get(&item.path()).await {
+            Err(e) if e.is_not_found() => Value::Null,
+            other => other?,
+        };
+        let mut after = apply::preview(cx, item, &before)
+            .await
+            .inspect_err(|error| {
+                // Google's kubectl takes a conflict between managers for a concurrent change.
+                if error.is_conflict() {
+                    let (res, header) = (&item.res, go::klog::header('W', "diff.go:723"));
+                    eprintln!(
+                        "{header} Object ({}/{}, Kind={}: {}) keeps changing, diffing without lock",
+                        res.group, res.version, res.kind, item.name
+                    );
+                }
+            })?;
+        if item.res.kind == "Secret" && !cx.bool("show-secrets") {
+            (before, after) = (
+                masked(&before, &after, "before"),
+                masked(&after, &before, "after"),
+            );
+        }
+        if !cx.bool("show-managed-fields") {
+            object::remove(&mut before, "metadata.managedFields");
+            object::remove(&mut after, "metadata.managedFields");
+        }
+        write(live, item, &before)?;
+        write(merged, item, &after)?;
+        applied.push((item, before));
+    }
+    if cx.bool("prune") {
+        for item in prune::obsolete(cx, prune::allowed(cx).await?, &applied).await? {
+            write(live, &item, &item.object)?;
         }
     }
-    if object["kind"] == "Secret"
-        && let Some(data) = object.get_mut("data").and_then(Value::as_object_mut)
-    {
-        data.values_mut()
-            .for_each(|value| *value = Value::from("***"));
-    }
-    std::fs::write(directory.join(name), go::yaml::to_string(&object))?;
     Ok(())
+}
+
+/// A Secret without its values. Those that differ in `other` are marked with `side`.
+fn masked(secret: &Value, other: &Value, side: &str) -> Value {
+    let mut secret = secret.clone();
+    for (key, value) in secret
+        .get_mut("data")
+        .and_then(Value::as_object_mut)
+        .into_iter()
+        .flatten()
+    {
+        *value = match other["data"].get(key) {
+            Some(theirs) if theirs != value => format!("*** ({side})").into(),
+            _ => "***".into(),
+        };
+    }
+    secret
+}
+
+fn write(directory: &Path, item: &Item, object: &Value) -> Outcome {
+    let name = [
+        &item.res.api_version(),
+        &item.res.kind,
+        &item.namespace,
+        &item.name,
+    ]
+    .map(|part| part.replace('/', "."))
+    .join(".");
+    let text = if object.is_null() {
+        String::new()
+    } else {
+        go::yaml::to_string(object)
+    };
+    Ok(std::fs::write(directory.join(name), text)?)
 }

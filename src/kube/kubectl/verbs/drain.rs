@@ -1,6 +1,6 @@
 //! `kubectl drain`: selects a node's Pods and evicts them in parallel.
 //!
-//! Reference: `kubectl/pkg/drain` of Kubernetes 1.32.
+//! Reference: `kubectl/pkg/drain` of Kubernetes 1.37.
 
 use super::node::suffix;
 use super::until;
@@ -25,7 +25,7 @@ enum Fate {
 const DAEMON: &str = "DaemonSet-managed Pods (use --ignore-daemonsets to ignore)";
 const LOCAL: &str = "Pods with local storage (use --delete-emptydir-data to override)";
 /// Google's kubectl says "cannot delete" twice of these.
-const BARE: &str = "cannot delete Pods that declare no controller (use --force to override)";
+const BARE: &str = "Pods that declare no controller (use --force to override)";
 
 fn fate(cx: &Cx, pod: &Value) -> Fate {
     let finished = matches!(text(pod, "status.phase"), "Succeeded" | "Failed");

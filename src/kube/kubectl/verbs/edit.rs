@@ -1,6 +1,6 @@
 //! `kubectl edit`.
 //!
-//! Reference: `kubectl/pkg/cmd/util/editor/editoptions.go` of Kubernetes 1.32.
+//! Reference: `kubectl/pkg/cmd/util/editor/editoptions.go` of Kubernetes 1.37.
 
 use super::LAST_APPLIED;
 use crate::client::{MERGE_PATCH, STRATEGIC_PATCH};

@@ -1,6 +1,6 @@
 //! `kubectl events`.
 //!
-//! Reference: `kubectl/pkg/cmd/events` of Kubernetes 1.32.
+//! Reference: `kubectl/pkg/cmd/events` of Kubernetes 1.37.
 
 use super::describe::since;
 use crate::command::{Action, Command};

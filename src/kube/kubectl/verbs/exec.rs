@@ -1,8 +1,8 @@
-//! `kubectl exec`, over WebSocket as kubectl 1.32 does it.
+//! `kubectl exec`, over WebSocket as kubectl 1.37 does it.
 //!
 //! Reference: `kubectl/pkg/cmd/exec/exec.go`,
 //! `client-go/tools/remotecommand` (protocol `v5.channel.k8s.io`) of Kubernetes
-//! 1.32.
+//! 1.37.
 
 use super::pods;
 use crate::command::{Action, Arguments, Command};
@@ -125,7 +125,11 @@ pub fn container(cx: &Cx, pod: &Value) -> Outcome<String> {
     let named = cx.text("container");
     if !named.is_empty() {
         if !known(named) {
-            return fail(format!("container {named} not found in pod {}", name(pod)));
+            return fail(format!(
+                "container {named} is not valid for pod {} out of: {}",
+                name(pod),
+                pods::container_names(pod)
+            ));
         }
         return Ok(named.to_owned());
     }

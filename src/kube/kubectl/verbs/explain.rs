@@ -1,6 +1,6 @@
 //! `kubectl explain`, from the server's OpenAPI v3 documents.
 //!
-//! Reference: `kubectl/pkg/explain/v2` of Kubernetes 1.32.
+//! Reference: `kubectl/pkg/explain/v2` of Kubernetes 1.37.
 
 use crate::command::{Action, Command};
 use crate::cx::{Cx, put};
@@ -20,7 +20,8 @@ pub static EXPLAIN: Command = Command {
     flags: &[&[
         Flag::new("api-version", Kind::Text, "", "The API version to explain, e.g. apps/v1."),
         Flag::new("output", Kind::Text, "plaintext", "Output format: plaintext.").short('o'),
-        Flag::new("recursive", Kind::Bool, "false", "Show the names and types of all nested fields, without descriptions."),
+        Flag::new("recursive", Kind::Bool, "false", "Show the names and types of all nested fields, without descriptions.").short('R'),
+        Flag::new("max-depth", Kind::Int, "0", "With --recursive, the number of levels to show. 0 means all."),
     ]],
     examples: &[
         ("Show the fields of a Pod", "explain pods"),
@@ -43,9 +44,22 @@ async fn run(cx: &Cx) -> Outcome {
             "We accept only this format: explain RESOURCE\n"
         });
     };
-    if !matches!(cx.text("output"), "plaintext" | "plaintext-openapiv2") {
+    if cx.text("output") == "plaintext-openapiv2" {
+        return fail("-o plaintext-openapiv2 is not supported by this kubectl");
+    }
+    if cx.text("output") != "plaintext" {
         return fail(format!("unrecognized format: {}", cx.text("output")));
     }
+    let depth = match (
+        cx.bool("recursive"),
+        usize::try_from(cx.flags.int("max-depth")),
+    ) {
+        (_, Err(_)) => return fail("--max-depth must be non-negative"),
+        (false, Ok(0)) => None,
+        (false, _) => return fail("--max-depth requires --recursive"),
+        (true, Ok(0)) => Some(usize::MAX),
+        (true, Ok(depth)) => Some(depth),
+    };
     discovery::ensure(cx, 2).await?;
     let (res, fields) = resolve(cx, path).await?;
     let prefix = if res.group.is_empty() {
@@ -57,7 +71,7 @@ async fn run(cx: &Cx) -> Outcome {
         .client()?
         .get(&format!("/openapi/v3/{prefix}/{}", res.version))
         .await?;
-    let page = page(&document, &res, &fields, cx.bool("recursive"))?;
+    let page = page(&document, &res, &fields, depth)?;
     put(&page)
 }
 
@@ -103,7 +117,7 @@ async fn resolve(cx: &Cx, path: &str) -> Outcome<(Res, Vec<String>)> {
     fail("invalid jsonpath syntax, first node must be field node")
 }
 
-fn page(document: &Value, res: &Res, fields: &[String], recursive: bool) -> Outcome<String> {
+fn page(document: &Value, res: &Res, fields: &[String], depth: Option<usize>) -> Outcome<String> {
     let mut out = String::new();
     if !res.group.is_empty() {
         out.push_str(&format!("GROUP:      {}\n", res.group));
@@ -134,10 +148,7 @@ fn page(document: &Value, res: &Res, fields: &[String], recursive: bool) -> Outc
             res.group, res.version, res.kind
         ));
     };
-    let explainer = Explainer {
-        document,
-        recursive,
-    };
+    let explainer = Explainer { document, depth };
     match explainer.output(schema, fields) {
         Some(text) => out.push_str(&text),
         None => {
@@ -152,7 +163,8 @@ fn page(document: &Value, res: &Res, fields: &[String], recursive: bool) -> Outc
 
 struct Explainer<'d> {
     document: &'d Value,
-    recursive: bool,
+    /// The number of levels to show; `None` without `--recursive`.
+    depth: Option<usize>,
 }
 
 impl<'d> Explainer<'d> {
@@ -234,7 +246,7 @@ impl<'d> Explainer<'d> {
         let resolved = self.resolve(schema);
         for (name, field) in resolved["properties"].as_object().into_iter().flatten() {
             self.field(resolved, name, field, level, out);
-            if self.recursive {
+            if self.depth.is_some_and(|depth| level < depth) {
                 self.fields(field, level + 1, seen, out);
             }
         }
@@ -258,7 +270,7 @@ impl<'d> Explainer<'d> {
         }
         out.push_str(&short_enum(field, blanks));
         out.push('\n');
-        if !self.recursive {
+        if self.depth.is_none() {
             let description = match text(field, "description") {
                 "" => "<no description>",
                 text => text,

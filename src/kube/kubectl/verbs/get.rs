@@ -1,6 +1,6 @@
 //! `kubectl get`.
 //!
-//! Reference: `kubectl/pkg/cmd/get/get.go` of Kubernetes 1.32.
+//! Reference: `kubectl/pkg/cmd/get/get.go` of Kubernetes 1.37.
 
 use crate::command::{Action, Arguments, Command};
 use crate::cx::{Cx, put, put_bytes};
@@ -83,6 +83,9 @@ impl Query {
 /// The arguments are invalid or a request fails.
 async fn run(cx: &Cx) -> Outcome {
     if !cx.text("raw").is_empty() {
+        if !cx.args().is_empty() {
+            return fail("arguments may not be passed when --raw is specified");
+        }
         let body = cx
             .client()?
             .bytes(
@@ -108,21 +111,25 @@ async fn run(cx: &Cx) -> Outcome {
         );
     }
     if cx.bool("show-labels") && !format.is_table() {
-        return fail(
-            "--show-labels option cannot be used with custom output formats".replace(
-                "custom output formats",
-                &format!(
-                    "{} printer",
-                    cx.text("output").split('=').next().unwrap_or_default()
-                ),
-            ),
-        );
+        return fail(format!(
+            "--show-labels option cannot be used with {} printer",
+            cx.text("output")
+        ));
+    }
+    if cx.flags.given("label-columns") && matches!(format, Format::Columns(_)) {
+        return fail(format!(
+            "--label-columns option cannot be used with {} printer",
+            cx.text("output")
+        ));
     }
     let queries = queries(cx).await?;
     if watching {
-        return super::watch::run(cx, &format, &queries).await;
+        return match super::watch::run(cx, &format, &queries).await {
+            Err(e) if tolerated(cx, &e) => Ok(()),
+            other => other,
+        };
     }
-    if format.is_table() && cx.bool("server-print") {
+    if format.is_table() {
         return tables(cx, &queries, &format).await;
     }
     objects(cx, &queries, &format).await
@@ -138,10 +145,9 @@ async fn queries(cx: &Cx) -> Outcome<Vec<Query>> {
     };
     if cx.flags.has_files() || cx.flags.given("kustomize") {
         if !cx.args().is_empty() {
-            return fail(format!(
-                "when paths, URLs, or stdin is provided as resource input, you may not specify resource arguments as well: [{}]",
-                cx.args().join(" ")
-            ));
+            return fail(
+                "when paths, URLs, or stdin is provided as input, you may not specify resource arguments as well",
+            );
         }
         return Ok(source::from_files(cx)
             .await?
@@ -263,7 +269,11 @@ async fn tables(cx: &Cx, queries: &[Query], format: &Format) -> Outcome {
     let mut groups: Vec<(Res, Vec<Value>, Vec<Value>)> = Vec::new();
     let mut errors = Vec::new();
     for query in queries {
-        match table(cx, query).await {
+        let found = match cx.bool("server-print") {
+            true => table(cx, query).await,
+            false => cx.client()?.get(&query.target(cx).finish()).await,
+        };
+        match found {
             Ok(mut table) => {
                 if table["kind"] != "Table" {
                     table = plain_table(&table);
@@ -312,11 +322,14 @@ async fn tables(cx: &Cx, queries: &[Query], format: &Format) -> Outcome {
 
 /// The columns of an object that the server has none for: name and age.
 fn plain_table(object: &Value) -> Value {
-    let made = text(object, "metadata.creationTimestamp");
-    json!({
-        "columnDefinitions": [{"name": "Name"}, {"name": "Age"}],
-        "rows": [{"cells": [kube_api::object::name(object), super::describe::since(made)], "object": object}],
-    })
+    let objects = object["items"]
+        .as_array()
+        .map_or(std::slice::from_ref(object), Vec::as_slice);
+    let rows = objects.iter().map(|object| {
+        let age = super::describe::since(text(object, "metadata.creationTimestamp"));
+        json!({"cells": [kube_api::object::name(object), age], "object": object})
+    });
+    json!({"columnDefinitions": [{"name": "Name"}, {"name": "Age"}], "rows": Value::from_iter(rows)})
 }
 
 fn say_nothing_found(cx: &Cx, queries: &[Query]) -> Outcome {
@@ -356,7 +369,6 @@ async fn objects(cx: &Cx, queries: &[Query], format: &Format) -> Outcome {
     if !cx.text("sort-by").is_empty() {
         sort::sort_by(&mut items, cx.text("sort-by"), |item| item)?;
     }
-    let nothing = items.is_empty();
     let whole = match items.len() {
         1 if single => items.remove(0),
         _ => {
@@ -364,8 +376,5 @@ async fn objects(cx: &Cx, queries: &[Query], format: &Format) -> Outcome {
         }
     };
     put(&format.render(cx, &whole)?)?;
-    if nothing && matches!(format, Format::Name) {
-        // With no results, `-o name` prints nothing, not even to standard error.
-    }
     Error::collect(errors)
 }

@@ -1,7 +1,7 @@
 //! `kubectl label`, `kubectl annotate`.
 //!
 //! Reference: `kubectl/pkg/cmd/label/label.go`,
-//! `kubectl/pkg/cmd/annotate/annotate.go` of Kubernetes 1.32.
+//! `kubectl/pkg/cmd/annotate/annotate.go` of Kubernetes 1.37.
 
 use crate::client::MERGE_PATCH;
 use crate::command::{Action, Arguments, Command};
@@ -117,8 +117,8 @@ async fn run(cx: &Cx) -> Outcome {
         return fail("--resource-version may only be used with a single resource");
     }
     for item in items {
-        if listing {
-            list(&item, field)?;
+        if listing && pairs.is_empty() {
+            list(&item.object, field)?;
             continue;
         }
         match one(
@@ -130,6 +130,7 @@ async fn run(cx: &Cx) -> Outcome {
         )
         .await
         {
+            Ok((object, _)) if listing => list(&object, field)?,
             Ok((object, happened)) => results.print(&item.res, &object, happened)?,
             Err(e) => errors.push(e),
         }
@@ -150,7 +151,7 @@ fn parse(pairs: &[String], labels: bool) -> Outcome<Change> {
     }
     for pair in pairs {
         if let Some((key, value)) = pair.split_once('=') {
-            if key.is_empty() {
+            if key.is_empty() || labels && value.contains('=') {
                 return fail(if labels {
                     format!("invalid label spec: {pair}")
                 } else {
@@ -195,7 +196,7 @@ fn parse(pairs: &[String], labels: bool) -> Outcome<Change> {
 
 fn label_value_problem(value: &str) -> Option<String> {
     if value.len() > 63 {
-        return Some("must be no more than 63 characters".to_owned());
+        return Some("must be no more than 63 bytes".to_owned());
     }
     let bytes = value.as_bytes();
     let edge = |b: Option<&u8>| b.is_none_or(u8::is_ascii_alphanumeric);
@@ -207,12 +208,8 @@ fn label_value_problem(value: &str) -> Option<String> {
     (!good).then(|| "a valid label must be an empty string or consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyValue',  or 'my_value',  or '12345', regex used for validation is '(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?')".to_owned())
 }
 
-fn list(item: &Item, field: &str) -> Outcome {
-    for (key, value) in item.object["metadata"][field]
-        .as_object()
-        .into_iter()
-        .flatten()
-    {
+fn list(object: &Value, field: &str) -> Outcome {
+    for (key, value) in object["metadata"][field].as_object().into_iter().flatten() {
         say(format!("{key}={}", value.as_str().unwrap_or_default()))?;
     }
     Ok(())
@@ -236,7 +233,7 @@ async fn one(
             .iter()
             .filter_map(|(key, value)| {
                 let now = before.get(key)?.as_str()?;
-                (now != value || !labels).then_some((key.as_str(), now))
+                (now != value).then_some((key.as_str(), now))
             })
             .collect();
         if !taken.is_empty() {
@@ -274,15 +271,16 @@ async fn one(
             say(format!("label {} not found.", go::quote(key)))?;
         }
     }
-    let length = |map: &Map<String, Value>| match map.is_empty() {
-        true => 0,
-        false => Value::from(map.clone()).to_string().len(),
-    };
+    let added = change
+        .set
+        .iter()
+        .any(|(key, _)| before.get(key) != after.get(key));
+    let removed = change.remove.iter().any(|key| before.contains_key(key));
     let happened = match labels {
         false => "annotated",
         true if after == before => "not labeled",
-        // As in Google's kubectl: when the object became shorter.
-        true if !cx.bool("overwrite") && length(&after) < length(&before) => "unlabeled",
+        true if added && removed => "modified",
+        true if removed => "unlabeled",
         true => "labeled",
     };
     let mut object = item.object.clone();

@@ -1,7 +1,7 @@
 //! `kubectl logs`.
 //!
 //! Reference: `kubectl/pkg/cmd/logs/logs.go`,
-//! `polymorphichelpers/logsforobject.go` of Kubernetes 1.32.
+//! `polymorphichelpers/logsforobject.go` of Kubernetes 1.37.
 
 use super::pods;
 use crate::command::{Action, Arguments, Command};
@@ -109,8 +109,9 @@ async fn run(cx: &Cx) -> Outcome {
                 .any(|c| name_of(c) == container)
             {
                 return fail(format!(
-                    "container {container} is not valid for pod {}",
-                    name(pod)
+                    "container {container} is not valid for pod {} out of: {}",
+                    name(pod),
+                    pods::container_names(pod)
                 ));
             }
             vec![container.clone()]

@@ -13,16 +13,21 @@ mod delete;
 mod describe;
 mod diff;
 mod drain;
+mod dump;
 mod edit;
 mod events;
 mod exec;
 mod explain;
 mod get;
+pub mod kuberc;
 mod label;
 mod logs;
 mod node;
 mod patch;
+pub mod plugin;
 mod pods;
+mod proxy;
+mod reconcile;
 mod replace;
 mod rollout;
 mod run;
@@ -69,7 +74,7 @@ pub static KUBECTL: Command = Command {
         &Command::unsupported("attach", "the API server has no attach subresource for simulated containers"),
         &exec::EXEC,
         &Command::unsupported("port-forward", "port forwarding is not implemented"),
-        &Command::unsupported("proxy", "use 'kubectl get --raw PATH' instead"),
+        &proxy::PROXY,
         &Command::unsupported("cp", "copy with 'kubectl exec POD -- cat FILE' instead"),
         &auth::AUTH,
         &Command::unsupported("debug", "ephemeral containers are not implemented"),
@@ -87,7 +92,8 @@ pub static KUBECTL: Command = Command {
         &cluster::API_RESOURCES,
         &cluster::API_VERSIONS,
         &config::CONFIG,
-        &Command::unsupported("plugin", "it doesn't load plugins"),
+        &kuberc::KUBERC,
+        &plugin::PLUGIN,
         &version::VERSION,
         &cluster::OPTIONS,
     ],

@@ -1,7 +1,7 @@
 //! `kubectl cordon`, `uncordon`, `drain` (eviction is in [`super::drain`]), `taint`.
 //!
 //! Reference: `kubectl/pkg/cmd/drain`, `kubectl/pkg/drain`,
-//! `kubectl/pkg/cmd/taint` of Kubernetes 1.32.
+//! `kubectl/pkg/cmd/taint` of Kubernetes 1.37.
 
 use crate::client::STRATEGIC_PATCH;
 use crate::command::{Action, Arguments, Command};

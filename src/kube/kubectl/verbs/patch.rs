@@ -1,6 +1,6 @@
 //! `kubectl patch`.
 //!
-//! Reference: `kubectl/pkg/cmd/patch/patch.go` of Kubernetes 1.32.
+//! Reference: `kubectl/pkg/cmd/patch/patch.go` of Kubernetes 1.37.
 
 use crate::client::{JSON_PATCH, MERGE_PATCH, STRATEGIC_PATCH};
 use crate::command::{Action, Arguments, Command};

@@ -1,12 +1,12 @@
 //! `kubectl replace`.
 //!
-//! Reference: `kubectl/pkg/cmd/replace/replace.go` of Kubernetes 1.32.
+//! Reference: `kubectl/pkg/cmd/replace/replace.go` of Kubernetes 1.37.
 
 use super::create::{creation_target, save_config};
 use super::delete::{Options, cascade, delete_one};
 use super::until;
 use crate::command::{Action, Command};
-use crate::cx::{Cx, say};
+use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
 use crate::flags;
 use crate::print::{DryRun, Results, dry_run};
@@ -44,7 +44,7 @@ async fn run(cx: &Cx) -> Outcome {
         return fail("must specify one of -f and -k");
     }
     if !cx.text("raw").is_empty() {
-        return fail("--raw is not supported by 'kubectl replace' here; use -f");
+        return super::create::raw(cx, http::Method::PUT).await;
     }
     let force = cx.bool("force");
     let grace = cx.flags.int("grace-period");
@@ -53,11 +53,17 @@ async fn run(cx: &Cx) -> Outcome {
     }
     let results = Results::new(cx)?;
     let dry_run = dry_run(cx)?;
+    if force && dry_run != DryRun::None {
+        return fail("--dry-run can not be used when --force is set");
+    }
+    if !force && cx.flags.duration("timeout") != Some(Duration::ZERO) {
+        return fail("--timeout must have --force specified");
+    }
     let items = source::from_files(cx).await?;
     if items.is_empty() {
         return fail("no objects passed to replace");
     }
-    if force && dry_run == DryRun::None {
+    if force {
         return by_force(cx, &items, &results, grace).await;
     }
     let mut errors = Vec::new();
@@ -91,7 +97,7 @@ async fn one(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<Value> {
 
 async fn by_force(cx: &Cx, items: &[Item], results: &Results<'_>, grace: i64) -> Outcome {
     let options = Options {
-        grace: grace.max(0),
+        grace,
         cascade: cascade(cx)?,
         dry_run: DryRun::None,
     };
@@ -99,12 +105,7 @@ async fn by_force(cx: &Cx, items: &[Item], results: &Results<'_>, grace: i64) ->
         match delete_one(cx, item, &options).await {
             Ok(uid) => {
                 if cx.text("output").is_empty() {
-                    let word = if options.grace == 0 {
-                        "force deleted"
-                    } else {
-                        "deleted"
-                    };
-                    say(format!("{} \"{}\" {word}", item.res.printed(), item.name))?;
+                    super::delete::announce(cx, item, &options)?;
                 }
                 let limit = cx.flags.duration("timeout").filter(|l| !l.is_zero());
                 until::gone(cx, item, &uid, limit.unwrap_or(Duration::from_secs(300))).await?;

@@ -1,14 +1,14 @@
 //! `kubectl run`, `kubectl expose`.
 //!
-//! Reference: `kubectl/pkg/cmd/run`, `kubectl/pkg/cmd/expose` of Kubernetes 1.32.
+//! Reference: `kubectl/pkg/cmd/run`, `kubectl/pkg/cmd/expose` of Kubernetes 1.37.
 
-use super::create::{creation_target, save_config};
+use super::create::{creation_target, save_typed_config};
 use super::{attach, int_or_text};
 use crate::command::{Action, Arguments, Command};
 use crate::cx::Cx;
 use crate::discovery;
 use crate::error::{Error, Outcome, fail};
-use crate::flags::{self, usage};
+use crate::flags;
 use crate::mapping::Res;
 use crate::print::{DryRun, Results, dry_run};
 use crate::record::record;
@@ -74,6 +74,7 @@ pub static RUN: Command = Command {
         Flag::new("annotations", Kind::Array, "", "An annotation for the Pod, as key=value. Can be repeated."),
         Flag::new("attach", Kind::Bool, "false", "Attach to the Pod and print its output. Implied by -i. Not supported for simulated images."),
         Flag::new("command", Kind::Bool, "false", "Use everything after -- as the container's command instead of its args."),
+        Flag::new("detach-keys", Kind::Text, "ctrl-p,ctrl-q", flags::NO_EFFECT),
         Flag::new("env", Kind::Array, "", "An environment variable for the container, as NAME=value. Can be repeated."),
         Flag::new("expose", Kind::Bool, "false", "Also create a Service for the Pod. Requires --port."),
         Flag::new("image-pull-policy", Kind::Text, "", "When to pull the image: Always, IfNotPresent or Never."),
@@ -98,7 +99,10 @@ pub static RUN: Command = Command {
 fn pairs(text: &str, what: &str) -> Outcome<Value> {
     let mut map = Map::new();
     for pair in text.split(',').filter(|p| !p.is_empty()) {
-        let Some((key, value)) = pair.split_once('=') else {
+        let Some((key, value)) = pair
+            .split_once('=')
+            .filter(|(_, value)| !value.contains('='))
+        else {
             return fail(format!("unexpected {what} spec: {pair}"));
         };
         map.insert(key.to_owned(), Value::from(value));
@@ -129,8 +133,8 @@ fn overridden(cx: &Cx, res: &Res, object: Value) -> Outcome<Value> {
 pub(super) async fn make(cx: &Cx, res: &Res, mut object: Value) -> Outcome<Value> {
     let dry_run = dry_run(cx)?;
     record(cx, &mut object);
-    if cx.bool("save-config") {
-        save_config(&mut object);
+    if cx.bool("save-config") && dry_run != DryRun::Client {
+        save_typed_config(&mut object);
     }
     let item: Item = source::settle(cx, res, object.clone(), "")?;
     if dry_run == DryRun::Client {
@@ -158,16 +162,28 @@ fn pod(cx: &Cx, name: &str, words: &[String], restart: &str) -> Outcome<Value> {
         let Some((key, value)) = pair.split_once('=').filter(|(k, _)| !k.is_empty()) else {
             return fail(format!("invalid env: {pair}"));
         };
-        env.push(json!({"name": key, "value": value}));
+        env.push(match value {
+            "" => json!({"name": key}),
+            _ => json!({"name": key, "value": value}),
+        });
     }
     if !env.is_empty() {
         container["env"] = Value::Array(env);
     }
-    if !cx.text("image-pull-policy").is_empty() {
-        container["imagePullPolicy"] = Value::from(cx.text("image-pull-policy"));
+    match cx.text("image-pull-policy") {
+        "" => {}
+        policy @ ("Always" | "IfNotPresent" | "Never") => {
+            container["imagePullPolicy"] = json!(policy)
+        }
+        other => {
+            return fail(format!(
+                "invalid image pull policy: {other}, valid values are: Always, IfNotPresent, Never"
+            ));
+        }
     }
     if !cx.text("port").is_empty() {
-        let port = go::strconv::atoi(cx.text("port"))?;
+        let port =
+            go::strconv::atoi(cx.text("port")).or_else(|_| fail("--port must be a number"))?;
         container["ports"] = json!([{"containerPort": port}]);
     }
     if cx.bool("privileged") {
@@ -188,13 +204,15 @@ fn pod(cx: &Cx, name: &str, words: &[String], restart: &str) -> Outcome<Value> {
     };
     let mut object = json!({
         "apiVersion": "v1", "kind": "Pod",
-        "metadata": {"creationTimestamp": null, "labels": labels, "name": name},
+        "metadata": {"labels": labels, "name": name},
         "spec": {"containers": [container], "dnsPolicy": "ClusterFirst", "restartPolicy": restart},
         "status": {},
     });
     let mut annotations = Map::new();
     for pair in cx.flags.list("annotations") {
-        let (key, value) = pair.split_once('=').unwrap_or((pair, ""));
+        let Some((key, value)) = pair.split_once('=') else {
+            return fail(format!("invalid annotations format: {pair}"));
+        };
         annotations.insert(key.to_owned(), Value::from(value));
     }
     if !annotations.is_empty() {
@@ -209,7 +227,7 @@ fn pod(cx: &Cx, name: &str, words: &[String], restart: &str) -> Outcome<Value> {
 /// The arguments are invalid, a request fails, or the container exits non-zero.
 async fn run(cx: &Cx) -> Outcome {
     let Some((name, words)) = cx.args().split_first().filter(|_| cx.flags.dash != Some(0)) else {
-        return usage("run", "NAME is required for run");
+        return fail("NAME is required for run");
     };
     if cx.text("image").is_empty() {
         return fail("--image is required");
@@ -217,32 +235,32 @@ async fn run(cx: &Cx) -> Outcome {
     let image = cx.text("image");
     if !kube_api::image::well_formed(image) {
         return fail(format!(
-            "Invalid image name {}: invalid reference format",
+            "invalid image name {}: invalid reference format",
             go::quote(image)
         ));
     }
     let (stdin, tty) = (cx.bool("stdin"), cx.bool("tty"));
     if tty && !stdin {
-        return usage(
-            "run",
-            "-i/--stdin is required for containers with -t/--tty=true",
-        );
+        return fail("-i/--stdin is required for containers with -t/--tty=true");
     }
     if cx.bool("expose") && cx.text("port").is_empty() {
-        return usage("run", "--port must be set when exposing a service");
+        return fail("--port must be set when exposing a service");
     }
     let restart = match cx.text("restart") {
         word @ ("Always" | "OnFailure" | "Never") => word,
-        word => return usage("run", format!("invalid restart policy: {word}")),
+        word => {
+            return fail(format!(
+                "invalid restart policy: {word}, valid values are: Always, OnFailure, Never"
+            ));
+        }
     };
     let attached = cx.bool("attach") || !cx.flags.given("attach") && stdin;
     let dry_run = dry_run(cx)?;
     if cx.bool("rm") && !attached {
-        return usage("run", "--rm should only be used for attached containers");
+        return fail("--rm should only be used for attached containers");
     }
     if attached && dry_run != DryRun::None {
-        return usage(
-            "run",
+        return fail(
             "--dry-run=[server|client] can't be used with attached containers options (--attach, --stdin, or --tty)",
         );
     }
@@ -257,20 +275,23 @@ async fn run(cx: &Cx) -> Outcome {
     if attached {
         return attach::follow(cx, &source::fetched(pods, created), restart).await;
     }
-    // Like Google's kubectl, report the Service first.
+    results.print(pods, &created, "created")?;
     if cx.bool("expose") {
         let services = &resources::SERVICES;
         let port: i64 = cx.text("port").parse().unwrap_or(0);
-        let service = json!({
+        let mut service = json!({
             "apiVersion": "v1", "kind": "Service",
-            "metadata": {"creationTimestamp": null, "name": name},
+            "metadata": {"name": name},
             "spec": {"ports": [{"port": port, "protocol": "TCP", "targetPort": port}], "selector": created["metadata"]["labels"]},
             "status": {"loadBalancer": {}},
         });
+        if cx.flags.given("labels") {
+            service["metadata"]["labels"] = created["metadata"]["labels"].clone();
+        }
         let service = make(cx, services, service).await?;
         results.print(services, &service, "created")?;
     }
-    results.print(pods, &created, "created")
+    Ok(())
 }
 
 /// What `expose` takes over from an object.
@@ -348,6 +369,10 @@ async fn expose(cx: &Cx) -> Outcome {
     )
     .await?;
     Error::collect(errors)?;
+    let affinity = cx.text("session-affinity");
+    if !matches!(affinity, "" | "None" | "ClientIP") {
+        return fail(format!("unknown session affinity: {affinity}"));
+    }
     let services = &resources::SERVICES;
     for item in items {
         let service = service_for(cx, &item)?;
@@ -409,7 +434,7 @@ fn service_for(cx: &Cx, item: &Item) -> Outcome<Value> {
         .collect();
     let mut service = json!({
         "apiVersion": "v1", "kind": "Service",
-        "metadata": {"creationTimestamp": null, "name": name},
+        "metadata": {"name": name},
         "spec": {"selector": selector},
         "status": {"loadBalancer": {}},
     });

@@ -1,6 +1,6 @@
 //! `kubectl scale`.
 //!
-//! Reference: `kubectl/pkg/cmd/scale/scale.go` of Kubernetes 1.32.
+//! Reference: `kubectl/pkg/cmd/scale/scale.go` of Kubernetes 1.37.
 
 use super::until::{self, Verdict};
 use crate::command::{Action, Arguments, Command};
@@ -54,11 +54,8 @@ async fn run(cx: &Cx) -> Outcome {
     };
     let (items, mut errors) = source::resolve(cx, cx.args(), wanted).await?;
     if items.is_empty() {
-        let why = Error::collect(errors).err();
-        return fail(match why {
-            Some(why) => format!("no objects passed to scale {why}"),
-            None => "no objects passed to scale".to_owned(),
-        });
+        Error::collect(errors)?;
+        return fail("no objects passed to scale");
     }
     let version = cx.text("resource-version");
     if items.len() > 1 && !version.is_empty() {
@@ -94,8 +91,10 @@ async fn one(cx: &Cx, item: &Item, replicas: i64, dry_run: DryRun) -> Outcome<Va
             ));
         }
     }
+    let mut scaled = item.object.clone();
+    scaled["spec"]["replicas"] = json!(replicas);
     if dry_run == DryRun::Client {
-        return Ok(item.object.clone());
+        return Ok(scaled);
     }
     let path = with_dry_run(Target::new(format!("{}/scale", item.path())), dry_run).finish();
     let mut patch = json!({"spec": {"replicas": replicas}});
@@ -109,7 +108,7 @@ async fn one(cx: &Cx, item: &Item, replicas: i64, dry_run: DryRun) -> Outcome<Va
         record_there(cx, item).await?;
         synced(cx, item, replicas).await?;
     }
-    Ok(item.object.clone())
+    Ok(scaled)
 }
 
 /// With `--timeout`, waits until the replica count is reached or the desired count changes.

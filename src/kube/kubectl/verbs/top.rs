@@ -1,6 +1,6 @@
 //! `kubectl top`.
 //!
-//! Reference: `kubectl/pkg/cmd/top` of Kubernetes 1.32.
+//! Reference: `kubectl/pkg/cmd/top` of Kubernetes 1.37.
 
 use crate::command::{Action, Arguments, Command};
 use crate::cx::Cx;
@@ -36,6 +36,7 @@ pub static NODE: Command = Command {
     usage: "[NAME | -l label]",
     flags: &[&[
         flags::NO_HEADERS, flags::SELECTOR, SORT_BY_FLAG, USE_PROTOCOL_BUFFERS_FLAG,
+        Flag::new("show-swap", Kind::Bool, "false", flags::NO_EFFECT),
         Flag::new("show-capacity", Kind::Bool, "false", flags::NO_EFFECT),
     ]],
     examples: &[
@@ -55,6 +56,7 @@ pub static POD: Command = Command {
     flags: &[&[
         flags::ALL_NAMESPACES, flags::FIELD_SELECTOR, flags::NO_HEADERS, flags::SELECTOR,
         SORT_BY_FLAG, USE_PROTOCOL_BUFFERS_FLAG,
+        Flag::new("show-swap", Kind::Bool, "false", flags::NO_EFFECT),
         Flag::new("containers", Kind::Bool, "false", "Show each container on a separate line."),
         Flag::new("sum", Kind::Bool, "false", flags::NO_EFFECT),
     ]],

@@ -1,12 +1,12 @@
 //! `kubectl version`.
 
 use crate::command::{Action, Command};
-use crate::cx::{Cx, put, say};
+use crate::cx::{Cx, say};
 use crate::error::{Outcome, fail};
 use crate::flags;
 use go::pflag::{Flag, Kind};
 use kube_api::object::text;
-use serde_json::{Value, json};
+use kube_api::version::Info;
 
 #[rustfmt::skip]
 pub static VERSION: Command = Command {
@@ -24,21 +24,6 @@ pub static VERSION: Command = Command {
     action: Action::Run(|cx| Box::pin(run(cx))),
     ..Command::EMPTY
 };
-
-/// The version that this kubectl behaves as.
-fn client_version() -> Value {
-    json!({
-        "buildDate": "2025-06-27T12:52:04Z",
-        "compiler": "rustc",
-        "gitCommit": "",
-        "gitTreeState": "clean",
-        "gitVersion": "v1.32.3",
-        "goVersion": "",
-        "major": "1",
-        "minor": "32",
-        "platform": "linux/amd64",
-    })
-}
 
 /// Runs `kubectl version`.
 ///
@@ -60,44 +45,40 @@ async fn run(cx: &Cx) -> Outcome {
             Err(e) => Err(e),
         }
     };
-    let mut all = json!({"clientVersion": client_version(), "kustomizeVersion": "v5.5.0"});
-    if let Ok(Some(version)) = &server {
-        all["serverVersion"] = version.clone();
+    let version = component::version();
+    let kustomize = version.release.kustomize;
+    let known = server.as_ref().ok().and_then(Option::as_ref);
+    let mut all = format!(
+        "{{\n  \"clientVersion\": {},\n  \"kustomizeVersion\": \"{kustomize}\"",
+        version.info().json("  ")
+    );
+    if let Some(server) = known {
+        let info = Info::new(|field| text(server, field).to_owned());
+        all += &format!(",\n  \"serverVersion\": {}", info.json("  "));
     }
+    all += "\n}";
     match output {
-        "yaml" => put(&format!("{}\n", go::yaml::to_string(&all)))?,
-        "json" => put(&go::json::pretty(&all).replace("    ", "  "))?,
+        "yaml" => say(go::yaml::to_string(
+            &serde_json::from_str(&all).unwrap_or_default(),
+        ))?,
+        "json" => say(all)?,
         _ => {
             say(format!(
-                "Client Version: {}",
-                text(&all, "clientVersion.gitVersion")
+                "Client Version: {version}\nKustomize Version: {kustomize}"
             ))?;
-            say(format!(
-                "Kustomize Version: {}",
-                text(&all, "kustomizeVersion")
-            ))?;
-            if let Ok(Some(version)) = &server {
-                say(format!("Server Version: {}", text(version, "gitVersion")))?;
+            if let Some(server) = known {
+                say(format!("Server Version: {}", text(server, "gitVersion")))?;
             }
         }
     }
-    if let Ok(Some(version)) = &server {
-        skew(version);
-    }
-    server.map(|_| ())
-}
-
-fn skew(server: &Value) {
-    let minor = |v: &Value| {
-        text(v, "minor")
-            .trim_end_matches('+')
-            .parse::<i64>()
-            .unwrap_or(32)
-    };
-    if (minor(server) - 32).abs() > 1 {
+    if let Some(Ok(minor)) =
+        known.map(|server| text(server, "minor").trim_end_matches('+').parse::<u32>())
+        && minor.abs_diff(version.release.minor) > 1
+    {
         eprintln!(
-            "WARNING: version difference between client (1.32) and server (1.{}) exceeds the supported minor version skew of +/-1",
-            minor(server)
+            "Warning: version difference between client ({}) and server (1.{minor}) exceeds the supported minor version skew of +/-1",
+            version.release
         );
     }
+    server.map(drop)
 }

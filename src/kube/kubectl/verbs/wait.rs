@@ -1,6 +1,6 @@
 //! `kubectl wait`.
 //!
-//! Reference: `kubectl/pkg/cmd/wait` of Kubernetes 1.32.
+//! Reference: `kubectl/pkg/cmd/wait` of Kubernetes 1.37.
 
 use super::until::{self, Verdict};
 use crate::command::{Action, Command};
@@ -18,7 +18,7 @@ use std::time::Duration;
 #[rustfmt::skip]
 pub static WAIT: Command = Command {
     path: "wait",
-    about: "Experimental: Wait for a specific condition on one or many resources",
+    about: "Wait for a specific condition on one or many resources",
     usage: "([-f FILENAME] | resource.group/resource.name | resource.group [(-l label | --all)]) [--for=create|--for=delete|--for condition=available|--for=jsonpath='{}'[=value]]",
     flags: &[flags::PRINTING, &[
         flags::ALL, flags::ALL_NAMESPACES, flags::FIELD_SELECTOR, flags::FILENAME, flags::LOCAL,
@@ -142,18 +142,22 @@ impl Condition {
 /// # Errors
 /// The arguments are invalid, a request fails, or the wait times out.
 async fn run(cx: &Cx) -> Outcome {
-    let conditions: Vec<&str> = cx.flags.list("for");
-    let Some(text) = conditions.last() else {
-        return fail(format!("unrecognized condition: {}", go::quote("")));
-    };
-    let condition = Condition::parse(text)?;
+    let conditions = cx
+        .flags
+        .list("for")
+        .into_iter()
+        .map(Condition::parse)
+        .collect::<Outcome<Vec<_>>>()?;
+    if conditions.is_empty() {
+        return fail("unrecognized condition: []");
+    }
     let results = Results::new(cx)?;
     let limit = match cx.flags.duration("timeout") {
         None => Duration::from_secs(7 * 24 * 3600),
         Some(limit) => limit,
     };
     let deadline = tokio::time::Instant::now() + limit;
-    let (items, mut errors) = if matches!(condition, Condition::Create) {
+    let (items, mut errors) = if conditions.iter().any(|c| matches!(c, Condition::Create)) {
         created(cx, deadline).await?
     } else {
         source::resolve(
@@ -167,15 +171,18 @@ async fn run(cx: &Cx) -> Outcome {
         .await?
     };
     if items.is_empty() && errors.is_empty() {
-        if matches!(condition, Condition::Delete) {
+        if conditions.iter().any(|c| matches!(c, Condition::Delete)) {
             return Ok(());
         }
         return fail("no matching resources found");
     }
     for item in &items {
-        let left = deadline.saturating_duration_since(tokio::time::Instant::now());
-        if let Err(e) = one(cx, item, &condition, left, &results, limit.is_zero()).await {
-            errors.push(e);
+        for condition in &conditions {
+            let left = deadline.saturating_duration_since(tokio::time::Instant::now());
+            if let Err(e) = one(cx, item, condition, left, &results, limit.is_zero()).await {
+                errors.push(e);
+                break;
+            }
         }
     }
     Error::collect(errors)

@@ -55,7 +55,11 @@ pub(super) async fn run(cx: &Cx, format: &Format, queries: &[Query]) -> Outcome 
         target = target.with("fieldSelector", &format!("metadata.name={}", query.name));
     }
     let path = target
-        .with("resourceVersion", &version)
+        // One object's version may be too old to watch from.
+        .with(
+            "resourceVersion",
+            if query.name.is_empty() { &version } else { "0" },
+        )
         .with("watch", "true")
         .finish();
     let mut stream = cx.client()?.stream(&path, accept).await?;
@@ -65,6 +69,9 @@ pub(super) async fn run(cx: &Cx, format: &Format, queries: &[Query]) -> Outcome 
             continue;
         }
         let object = &event["object"];
+        if kind == "ADDED" && !query.name.is_empty() && version_of(query, object) == version {
+            continue;
+        }
         if object["kind"] == "Table" {
             let columns = list(object, "columnDefinitions");
             if !columns.is_empty() {
@@ -155,6 +162,10 @@ impl Printer<'_> {
             object.clone()
         };
         match self.format {
+            Format::Json if self.cx.bool("output-watch-events") => put(&format!(
+                "{{\"type\":\"{event}\",\"object\":{}}}\n",
+                go::json::compact(object)
+            )),
             Format::Yaml => {
                 let start = if self.headed { "---\n" } else { "" };
                 self.headed = true;

@@ -1,5 +1,6 @@
 # What `kubeadm init` and `kubeadm join` leave in the API once it answers. NODES is how
-# many nodes must be ready, APIS are the addresses of all API servers, UPLOADS the objects.
+# many nodes must be ready, APIS are the addresses of all API servers, UPLOADS the objects,
+# CONTROL_PLANES the names of those nodes.
 export KUBECONFIG=/etc/kubernetes/super-admin.conf
 for api in $APIS; do
   for attempt in $(seq 1500); do kubectl --server=https://$api:6443 get --raw /readyz >/dev/null 2>&1 && break; sleep 0.02; done
@@ -10,6 +11,8 @@ for attempt in $(seq 1500); do
   [ "$(kubectl get nodes --no-headers 2>/dev/null | wc -l)" -ge "$NODES" ] && break
   sleep 0.02
 done
+# A kubelet may not give its node a role.
+kubectl label node $CONTROL_PLANES node-role.kubernetes.io/control-plane= node.kubernetes.io/exclude-from-external-load-balancers= >/dev/null || exit
 kubectl wait --for=condition=Ready node --all --timeout=60s >/dev/null || exit
 # An API server hears of the binding by its watch, and may decide without it until then.
 for api in $APIS; do

@@ -12,7 +12,7 @@ fn config(ca: &str, api: Ipv4Addr, context_user: &str, user_name: &str, user: &s
         "apiVersion: v1\nclusters:\n- cluster:\n    certificate-authority-data: {ca}\n    \
          server: https://{api}:6443\n  name: kubernetes\ncontexts:\n- context:\n    \
          cluster: kubernetes\n    user: {user_name}\n  name: {context_user}@kubernetes\n\
-         current-context: {context_user}@kubernetes\nkind: Config\npreferences: {{}}\nusers:\n\
+         current-context: {context_user}@kubernetes\nkind: Config\nusers:\n\
          - name: {user_name}\n  user:\n{user}"
     )
 }

@@ -1,6 +1,8 @@
-//! The static Pods that kubeadm 1.32 writes, as it writes them.
+//! The static Pods that kubeadm 1.37 writes, as it writes them.
 
 use std::net::Ipv4Addr;
+
+use kube_api::version::Version;
 
 use super::{POD_SUBNET, SERVICE_SUBNET};
 
@@ -40,6 +42,7 @@ impl Pod<'_> {
             text += &format!("  annotations:\n    {key}: {value}\n");
         }
         let name = self.name;
+        let port = self.probes.split(' ').nth(1).unwrap_or_default();
         text += &format!(
             "  labels:\n    component: {name}\n    tier: control-plane\n  name: {name}\n  \
              namespace: kube-system\nspec:\n  containers:\n  - command:\n"
@@ -48,7 +51,8 @@ impl Pod<'_> {
             text += &format!("    - {word}\n");
         }
         text += &format!(
-            "    image: {}\n    imagePullPolicy: IfNotPresent\n{}    name: {name}\n{}",
+            "    image: {}\n    imagePullPolicy: IfNotPresent\n{}    name: {name}\n    ports:\n    \
+             - containerPort: {port}\n      name: probe-port\n      protocol: TCP\n{}",
             self.image,
             probe(&self.probes, "livenessProbe"),
             probe(&self.probes, "readinessProbe"),
@@ -88,7 +92,7 @@ impl Pod<'_> {
 /// a path of `-` meaning that there is no such probe.
 fn probe(target: &str, kind: &str) -> String {
     let parts: Vec<&str> = target.split(' ').collect();
-    let [host, port, scheme, live, ready, start] = parts[..] else {
+    let [host, _, scheme, live, ready, start] = parts[..] else {
         return String::new();
     };
     let (path, failures, delay, period) = match kind {
@@ -101,7 +105,7 @@ fn probe(target: &str, kind: &str) -> String {
     }
     let mut text = format!(
         "    {kind}:\n      failureThreshold: {failures}\n      httpGet:\n        host: {host}\n        \
-         path: {path}\n        port: {port}\n        scheme: {scheme}\n"
+         path: {path}\n        port: probe-port\n        scheme: {scheme}\n"
     );
     if delay > 0 {
         text += &format!("      initialDelaySeconds: {delay}\n");
@@ -109,8 +113,28 @@ fn probe(target: &str, kind: &str) -> String {
     text + &format!("      periodSeconds: {period}\n      timeoutSeconds: 15\n")
 }
 
+/// The flags that etcd 3.6 renamed.
+fn etcd_features(line: etcd_line::Line) -> [&'static str; 2] {
+    match line {
+        etcd_line::Line::V3_5 => [
+            "--experimental-initial-corrupt-check=true",
+            "--experimental-watch-progress-notify-interval=5s",
+        ],
+        _ => [
+            "--feature-gates=InitialCorruptCheck=true",
+            "--watch-progress-notify-interval=5s",
+        ],
+    }
+}
+
 /// `etcd.yaml` of the member `name`; `initial_cluster` names all members.
-pub fn etcd(name: &str, address: Ipv4Addr, initial_cluster: &str, state: &str) -> String {
+pub fn etcd(
+    line: etcd_line::Line,
+    name: &str,
+    address: Ipv4Addr,
+    initial_cluster: &str,
+    state: &str,
+) -> String {
     let pki = "/etc/kubernetes/pki/etcd";
     let mut command = vec![
         "etcd".to_owned(),
@@ -118,8 +142,6 @@ pub fn etcd(name: &str, address: Ipv4Addr, initial_cluster: &str, state: &str) -
         format!("--cert-file={pki}/server.crt"),
         "--client-cert-auth=true".into(),
         "--data-dir=/var/lib/etcd".into(),
-        "--experimental-initial-corrupt-check=true".into(),
-        "--experimental-watch-progress-notify-interval=5s".into(),
         format!("--initial-advertise-peer-urls=https://{address}:2380"),
         format!("--initial-cluster={initial_cluster}"),
     ];
@@ -139,9 +161,11 @@ pub fn etcd(name: &str, address: Ipv4Addr, initial_cluster: &str, state: &str) -
         "--snapshot-count=10000".into(),
         format!("--trusted-ca-file={pki}/ca.crt"),
     ]);
+    command.extend(etcd_features(line).map(String::from));
+    command[1..].sort_by(|a, b| a.split('=').next().cmp(&b.split('=').next()));
     Pod {
         name: "etcd",
-        image: "registry.k8s.io/etcd:3.5.16-0",
+        image: &format!("registry.k8s.io/etcd:{}-0", line.version()),
         annotation: Some((
             "kubeadm.kubernetes.io/etcd.advertise-client-urls",
             format!("https://{address}:2379"),
@@ -169,9 +193,14 @@ pub fn etcd(name: &str, address: Ipv4Addr, initial_cluster: &str, state: &str) -
 }
 
 /// `kube-apiserver.yaml`; `etcd_servers` are URLs with commas between them.
-pub fn apiserver(address: Ipv4Addr, etcd_servers: &str) -> String {
+pub fn apiserver(
+    version: Version,
+    address: Ipv4Addr,
+    etcd_servers: &str,
+    keep_history: bool,
+) -> String {
     let pki = "/etc/kubernetes/pki";
-    let command = [
+    let mut command = vec![
         "kube-apiserver".to_owned(),
         format!("--advertise-address={address}"),
         "--allow-privileged=true".into(),
@@ -201,14 +230,18 @@ pub fn apiserver(address: Ipv4Addr, etcd_servers: &str) -> String {
         format!("--tls-cert-file={pki}/apiserver.crt"),
         format!("--tls-private-key-file={pki}/apiserver.key"),
     ];
+    if keep_history {
+        command.push("--etcd-compaction-interval=0".into());
+        command[1..].sort();
+    }
     Pod {
         name: "kube-apiserver",
-        image: "registry.k8s.io/kube-apiserver:v1.32.4",
+        image: &version.image("kube-apiserver"),
         annotation: Some((
             "kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint",
             format!("{address}:6443"),
         )),
-        command: command.to_vec(),
+        command,
         probes: format!("{address} 6443 HTTPS /livez /readyz /livez"),
         cpu: "250m",
         memory: None,
@@ -227,7 +260,7 @@ pub fn apiserver(address: Ipv4Addr, etcd_servers: &str) -> String {
 }
 
 /// `kube-controller-manager.yaml`.
-pub fn controller_manager() -> String {
+pub fn controller_manager(version: Version) -> String {
     let pki = "/etc/kubernetes/pki";
     let conf = "/etc/kubernetes/controller-manager.conf";
     let command = [
@@ -252,7 +285,7 @@ pub fn controller_manager() -> String {
     ];
     Pod {
         name: "kube-controller-manager",
-        image: "registry.k8s.io/kube-controller-manager:v1.32.4",
+        image: &version.image("kube-controller-manager"),
         annotation: None,
         command: command.to_vec(),
         probes: "127.0.0.1 10257 HTTPS /healthz - /healthz".into(),
@@ -279,7 +312,7 @@ pub fn controller_manager() -> String {
 }
 
 /// `kube-scheduler.yaml`.
-pub fn scheduler() -> String {
+pub fn scheduler(version: Version) -> String {
     let conf = "/etc/kubernetes/scheduler.conf";
     let command = [
         "kube-scheduler".to_owned(),
@@ -291,7 +324,7 @@ pub fn scheduler() -> String {
     ];
     Pod {
         name: "kube-scheduler",
-        image: "registry.k8s.io/kube-scheduler:v1.32.4",
+        image: &version.image("kube-scheduler"),
         annotation: None,
         command: command.to_vec(),
         probes: "127.0.0.1 10259 HTTPS /livez /readyz /livez".into(),

@@ -1,4 +1,4 @@
-//! The files of a lab's nodes before their first boot: the layout that kubeadm 1.32 creates, and
+//! The files of a lab's nodes before their first boot: the layout that kubeadm 1.37 creates, and
 //! the commands that students expect in a shell.
 
 mod etcd_node;
@@ -9,6 +9,7 @@ mod uploads;
 
 use std::{net::Ipv4Addr, path::PathBuf};
 
+use kube_api::version::{NODE_FILE, Version};
 use sandbox::{Directory, FabricSpec, File, HostBind, NodeSpec};
 use time::OffsetDateTime;
 
@@ -36,6 +37,9 @@ const FIRST_ETCD: u32 = 171;
 
 /// The kubelet configuration that all nodes share.
 const KUBELET_CONFIG: &str = include_str!("kubelet-config.yaml");
+
+/// The container runtime's socket, which kubeadm adds to each node's configuration.
+const RUNTIME: &str = "unix:///var/run/containerd/containerd.sock";
 
 /// Where each kubelet looks for static Pods.
 const MANIFESTS: &str = "/etc/kubernetes/manifests";
@@ -77,7 +81,8 @@ const KUBERNETES_APPLETS: [&str; 6] = [
 ];
 
 /// Run on the first control plane before a lab's own setup, with NODES (how many there are),
-/// APIS (the addresses of all API servers) and UPLOADS (see [`uploads`]) in its environment.
+/// APIS (the addresses of all API servers), CONTROL_PLANES (their nodes) and UPLOADS (see
+/// [`uploads`]) in its environment.
 pub const BOOTSTRAP: &str = include_str!("bootstrap.sh");
 
 /// Run on the first external member; ends when all of them answer.
@@ -120,6 +125,7 @@ pub fn nodes(
     let pki = ClusterPki::new(now)?;
     keep_for_grader(session, &pki)?;
     let cluster = lab.cluster;
+    let version = cluster.kubernetes.0;
     let placed = |names: Vec<String>, first: u32| -> Vec<(String, Ipv4Addr)> {
         let host = |(name, number)| (name, fabric.subnet.host(number));
         names.into_iter().zip(first..).map(host).collect()
@@ -137,12 +143,19 @@ pub fn nodes(
         .first()
         .map_or(Ipv4Addr::LOCALHOST, |(_, address)| *address);
     for (name, address) in &control {
-        let mut node = kubernetes_node(session, engine, name, *address);
-        node.files
-            .extend(control_plane_files(&pki, name, *address, external)?);
+        let mut node = kubernetes_node(version, session, engine, name, *address);
+        node.files.extend(control_plane_files(
+            version,
+            &pki,
+            name,
+            *address,
+            external,
+            cluster.keep_history,
+        )?);
         if !stacked.is_empty() {
-            node.files
-                .extend(stacked_member_files(&pki, name, *address, stacked)?);
+            node.files.extend(stacked_member_files(
+                lab.etcd, &pki, name, *address, stacked,
+            )?);
             // kubeadm makes it for root alone.
             node.directories.push(Directory {
                 path: "/var/lib/etcd".into(),
@@ -156,7 +169,7 @@ pub fn nodes(
         fabric.nodes.push(node);
     }
     for (name, address) in &workers {
-        let mut node = kubernetes_node(session, engine, name, *address);
+        let mut node = kubernetes_node(version, session, engine, name, *address);
         let pki_dir = "/etc/kubernetes/pki";
         node.files.push(File::new(
             format!("{pki_dir}/ca.crt"),
@@ -183,6 +196,10 @@ pub fn nodes(
     }
     for node in &mut fabric.nodes {
         node.files.push(profile(lab));
+        node.files.push(File::new(
+            etcd_line::NODE_FILE,
+            format!("{}\n", lab.etcd.name()),
+        ));
     }
     Ok(fabric)
 }
@@ -229,9 +246,17 @@ unset TASKS
 "#;
 
 /// A machine that runs a kubelet.
-fn kubernetes_node(session: &Session, engine: &Engine, name: &str, address: Ipv4Addr) -> NodeSpec {
+fn kubernetes_node(
+    version: Version,
+    session: &Session,
+    engine: &Engine,
+    name: &str,
+    address: Ipv4Addr,
+) -> NodeSpec {
     let mut node = plain_node(session, engine, name, address);
     node.applets.extend(KUBERNETES_APPLETS.map(str::to_owned));
+    node.files
+        .push(File::new(NODE_FILE, format!("{version}\n")));
     node.units = vec!["kubelet.service".into()];
     // The kubelet's package brings it, so that workers have it, too.
     node.directories.push(Directory {
@@ -252,10 +277,12 @@ fn pair_files(name: &str, pair: &Pair) -> [File; 2] {
 }
 
 fn control_plane_files(
+    version: Version,
     pki: &ClusterPki,
     name: &str,
     address: Ipv4Addr,
     external: &[(String, Ipv4Addr)],
+    keep_history: bool,
 ) -> Result<Vec<File>, Error> {
     let mut files = Vec::new();
     if !external.is_empty() {
@@ -312,9 +339,15 @@ fn control_plane_files(
         members => join(members, |_, address| format!("https://{address}:2379")),
     };
     for (pod, text) in [
-        ("kube-apiserver", manifests::apiserver(address, &servers)),
-        ("kube-controller-manager", manifests::controller_manager()),
-        ("kube-scheduler", manifests::scheduler()),
+        (
+            "kube-apiserver",
+            manifests::apiserver(version, address, &servers, keep_history),
+        ),
+        (
+            "kube-controller-manager",
+            manifests::controller_manager(version),
+        ),
+        ("kube-scheduler", manifests::scheduler(version)),
     ] {
         files.push(manifest_file(pod, text));
     }
@@ -327,6 +360,7 @@ fn manifest_file(pod: &str, text: String) -> File {
 
 /// The member beside an API server: its certificates and its static Pod.
 fn stacked_member_files(
+    line: etcd_line::Line,
     pki: &ClusterPki,
     name: &str,
     address: Ipv4Addr,
@@ -337,7 +371,7 @@ fn stacked_member_files(
     for (file, pair) in pki.member(name, address)? {
         files.extend(pair_files(file, &pair));
     }
-    let text = manifests::etcd(name, address, &initial_cluster(members), "new");
+    let text = manifests::etcd(line, name, address, &initial_cluster(members), "new");
     files.push(manifest_file("etcd", text));
     Ok(files)
 }
@@ -385,15 +419,15 @@ fn kubelet_files(
         File::new("/var/lib/kubelet/pki/kubelet.key", server.key).mode(0o600),
         File::new(
             "/var/lib/kubelet/config.yaml",
-            format!("{KUBELET_CONFIG}{register}"),
+            KUBELET_CONFIG.replace("Endpoint: \"\"", &format!("Endpoint: {RUNTIME}")) + register,
         ),
         File::new(
             "/var/lib/kubelet/kubeadm-flags.env",
-            format!(
-                "KUBELET_KUBEADM_ARGS=\"--container-runtime-endpoint=\
-                 unix:///var/run/containerd/containerd.sock --node-ip={address} \
-                 --pod-infra-container-image=registry.k8s.io/pause:3.10\"\n"
-            ),
+            format!("KUBELET_KUBEADM_ARGS=\"--node-ip={address}\"\n"),
+        ),
+        File::new(
+            "/var/lib/kubelet/instance-config.yaml",
+            format!("containerRuntimeEndpoint: {RUNTIME:?}\n"),
         ),
         File::new(
             "/etc/systemd/system/kubelet.service",

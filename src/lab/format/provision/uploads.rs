@@ -3,26 +3,23 @@
 
 use std::net::Ipv4Addr;
 
-use kube_api::openapi::VERSION;
+use kube_api::version::Version;
 use serde_json::{Value, json};
 
 use super::{KUBELET_CONFIG, POD_SUBNET, SERVICE_SUBNET};
 
+/// The group of the bootstrap tokens that nodes join with.
+const JOINING: &str = "system:bootstrappers:kubeadm:default-node-token";
+
 /// The objects as a List in JSON, for `kubectl create`. `external` are the members of an
 /// external etcd; empty means that each control plane has one of its own.
-pub fn uploads(control_planes: &[Ipv4Addr], external: &[Ipv4Addr]) -> String {
-    let configuration = cluster_configuration(control_planes, external);
-    let mut items = vec![json!({
-        "apiVersion": "rbac.authorization.k8s.io/v1",
-        "kind": "ClusterRoleBinding",
-        "metadata": { "name": "kubeadm:cluster-admins" },
-        "roleRef": {
-            "apiGroup": "rbac.authorization.k8s.io",
-            "kind": "ClusterRole",
-            "name": "cluster-admin",
-        },
-        "subjects": [group("kubeadm:cluster-admins")],
-    })];
+pub fn uploads(version: Version, control_planes: &[Ipv4Addr], external: &[Ipv4Addr]) -> String {
+    let configuration = cluster_configuration(version, control_planes, external);
+    let mut items = vec![binding(
+        "cluster-admins",
+        "cluster-admin",
+        "kubeadm:cluster-admins",
+    )];
     for (name, role, key, text) in [
         (
             "kubeadm-config",
@@ -45,7 +42,50 @@ pub fn uploads(control_planes: &[Ipv4Addr], external: &[Ipv4Addr]) -> String {
         }));
         items.extend(readers(role, name));
     }
+    items.extend(node_permissions());
     json!({ "apiVersion": "v1", "kind": "List", "items": items }).to_string()
+}
+
+fn binding(name: &str, role: &str, subject: &str) -> Value {
+    json!({
+        "apiVersion": "rbac.authorization.k8s.io/v1",
+        "kind": "ClusterRoleBinding",
+        "metadata": { "name": format!("kubeadm:{name}") },
+        "roleRef": { "apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": role },
+        "subjects": [group(subject)],
+    })
+}
+
+/// Lets nodes request and renew their certificates, and the API server call their kubelets.
+fn node_permissions() -> [Value; 6] {
+    let mut kubelets = binding(
+        "apiserver-kubelet-client",
+        "system:kubelet-api-admin",
+        "kube-apiserver-kubelet-client",
+    );
+    kubelets["subjects"][0]["kind"] = json!("User");
+    let approval = |kind| format!("system:certificates.k8s.io:certificatesigningrequests:{kind}");
+    [
+        json!({
+            "apiVersion": "rbac.authorization.k8s.io/v1",
+            "kind": "ClusterRole",
+            "metadata": { "name": "kubeadm:get-nodes" },
+            "rules": [{ "apiGroups": [""], "resources": ["nodes"], "verbs": ["get"] }],
+        }),
+        kubelets,
+        binding("get-nodes", "kubeadm:get-nodes", JOINING),
+        binding("kubelet-bootstrap", "system:node-bootstrapper", JOINING),
+        binding(
+            "node-autoapprove-bootstrap",
+            &approval("nodeclient"),
+            JOINING,
+        ),
+        binding(
+            "node-autoapprove-certificate-rotation",
+            &approval("selfnodeclient"),
+            "system:nodes",
+        ),
+    ]
 }
 
 fn group(name: &str) -> Value {
@@ -77,7 +117,7 @@ fn readers(role: &str, config_map: &str) -> [Value; 2] {
                 "name": role,
             },
             "subjects": [
-                group("system:bootstrappers:kubeadm:default-node-token"),
+                group(JOINING),
                 group("system:nodes"),
             ],
         }),
@@ -85,7 +125,11 @@ fn readers(role: &str, config_map: &str) -> [Value; 2] {
 }
 
 /// The ClusterConfiguration that the nodes would have been made with.
-fn cluster_configuration(control_planes: &[Ipv4Addr], external: &[Ipv4Addr]) -> String {
+fn cluster_configuration(
+    version: Version,
+    control_planes: &[Ipv4Addr],
+    external: &[Ipv4Addr],
+) -> String {
     let etcd = if external.is_empty() {
         json!({ "local": { "dataDir": "/var/lib/etcd" } })
     } else {
@@ -110,7 +154,7 @@ fn cluster_configuration(control_planes: &[Ipv4Addr], external: &[Ipv4Addr]) -> 
         "etcd": etcd,
         "imageRepository": "registry.k8s.io",
         "kind": "ClusterConfiguration",
-        "kubernetesVersion": VERSION,
+        "kubernetesVersion": version.to_string(),
         "networking": {
             "dnsDomain": "cluster.local",
             "podSubnet": POD_SUBNET,
@@ -135,7 +179,8 @@ mod tests {
         let control_planes: Vec<Ipv4Addr> = (1..=control_planes).map(address).collect();
         let members: Vec<Ipv4Addr> = (21..21 + members).map(address).collect();
         let list: Value =
-            serde_json::from_str(&uploads(&control_planes, &members)).expect("it is JSON");
+            serde_json::from_str(&uploads(Version::default(), &control_planes, &members))
+                .expect("it is JSON");
         let text = list["items"][1]["data"]["ClusterConfiguration"].as_str();
         go::yaml::parse_one(text.expect("a text")).expect("it is YAML")
     }

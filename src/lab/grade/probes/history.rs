@@ -44,7 +44,7 @@ impl Probe for HistoryProbe {
     }
 
     fn validate(&self, table: &Table<'_>, cluster: Cluster) {
-        cluster.require_kubernetes(table, Self::KEY);
+        cluster.require_history(table, Self::KEY);
         for path in &self.within {
             table.require_absolute(Self::KEY, path);
         }

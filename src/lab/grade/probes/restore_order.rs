@@ -46,7 +46,7 @@ impl Probe for RestoreOrderProbe {
     }
 
     fn validate(&self, table: &Table<'_>, cluster: Cluster) {
-        cluster.require_kubernetes(table, Self::KEY);
+        cluster.require_history(table, Self::KEY);
         table.require_absolute("restore_order", &self.restored);
         table.require_absolute("before", &self.before);
         for node in &self.nodes {

@@ -246,7 +246,10 @@ pub fn images(view: &View, words: Vec<String>) -> Result<ExitCode, Fatal> {
         .iter()
         .map(|entry| state::full_image(&entry.image))
         .collect();
-    names.insert("registry.k8s.io/pause:3.10".into());
+    names.insert(format!(
+        "registry.k8s.io/pause:{}",
+        component::version().release.pause
+    ));
     let wanted = args.rest.first();
     names.retain(|name| wanted.is_none_or(|wanted| name.contains(wanted.as_str())));
     let id = |name: &str| {

@@ -1,4 +1,4 @@
-//! The messages that `kubeadm` prints while loading the cluster's configuration (kubeadm 1.32
+//! The messages that `kubeadm` prints while loading the cluster's configuration (kubeadm 1.37
 //! `cmd/certs.go`, `util/config/cluster.go`).
 
 use std::{path::Path, time::Duration};
@@ -6,7 +6,7 @@ use std::{path::Path, time::Duration};
 use kube_api::resources;
 use kube_client::Client;
 
-use super::{VERSION, line::Line};
+use super::line::Line;
 
 const ADMIN: &str = "/etc/kubernetes/admin.conf";
 
@@ -19,7 +19,7 @@ pub fn preamble(part: &str, line: &Line) -> String {
     let kubeconfig = line.kubeconfig.as_deref().unwrap_or(ADMIN);
     let client = Client::from_kubeconfig(
         Path::new(kubeconfig),
-        &format!("kubeadm/{VERSION} (linux/amd64)"),
+        &component::version().user_agent("kubeadm"),
     );
     let Some(client) = client.ok().filter(|_| !line.has_config) else {
         return String::new();
@@ -35,8 +35,8 @@ pub fn preamble(part: &str, line: &Line) -> String {
     format!(
         "[{part}] Reading configuration from the \"kubeadm-config\" ConfigMap in namespace \
          \"kube-system\"...\n\
-         [{part}] Use 'kubeadm init phase upload-config --config your-config.yaml' to re-upload \
-         it.\n{failed}\n"
+         [{part}] Use 'kubeadm init phase upload-config kubeadm --config your-config-file' to \
+         re-upload it.\n{failed}\n"
     )
 }
 

@@ -270,6 +270,9 @@ impl Worker {
 
     fn environment(&self, spec: &Value) -> Result<Vec<(String, String)>, String> {
         let mut environment = Vec::new();
+        if let Some(line) = image::etcd_line(object::text(spec, "image")) {
+            environment.push((etcd_line::VARIABLE.into(), line.name().into()));
+        }
         for one in object::list(spec, "env") {
             let name = object::text(one, "name").to_owned();
             let value = match object::text(one, "valueFrom.fieldRef.fieldPath") {
@@ -284,6 +287,9 @@ impl Worker {
                 path => object::text(&self.pod, path).to_owned(),
             };
             environment.push((name, value));
+        }
+        if let Some(version) = image::kubernetes_version(object::text(spec, "image")) {
+            environment.push((kube_api::version::VARIABLE.into(), version.to_string()));
         }
         Ok(environment)
     }
@@ -348,12 +354,12 @@ impl Worker {
     }
 
     fn started(&mut self, index: usize, name: &str, image: &str, id: String) {
-        let present = format!("Container image \"{image}\" already present on machine");
-        let created = format!("Created container: {name}");
-        let started = format!("Started container {name}");
+        let present = format!(
+            "Container image \"{image}\" already present on machine and can be accessed by the pod"
+        );
         self.record(name, "Normal", "Pulled", &present);
-        self.record(name, "Normal", "Created", &created);
-        self.record(name, "Normal", "Started", &started);
+        self.record(name, "Normal", "Created", "Container created");
+        self.record(name, "Normal", "Started", "Container started");
         if let Some(slot) = self.slots.get_mut(&index) {
             slot.state.id = id;
             slot.state.phase = Phase::Running { started_at: now() };

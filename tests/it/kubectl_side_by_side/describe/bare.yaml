@@ -147,3 +147,51 @@ spec: {signerName: example.com/people, usages: [client auth], request: LS0tLS1CR
 apiVersion: v1
 kind: Node
 metadata: {name: bare}
+---
+apiVersion: v1
+kind: PodTemplate
+metadata: {name: bare, namespace: bare}
+template: {spec: {containers: [{name: c, image: nginx}]}}
+---
+apiVersion: apps/v1
+kind: ControllerRevision
+metadata: {name: bare, namespace: bare}
+revision: 1
+data: {a: b}
+---
+apiVersion: storage.k8s.io/v1
+kind: CSIDriver
+metadata: {name: bare}
+spec: {}
+---
+apiVersion: storage.k8s.io/v1
+kind: CSIStorageCapacity
+metadata: {name: bare, namespace: bare}
+storageClassName: bare
+capacity: 1Gi
+---
+apiVersion: storage.k8s.io/v1
+kind: VolumeAttributesClass
+metadata: {name: bare}
+driverName: bare
+parameters: {iops: "5"}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingWebhookConfiguration
+metadata: {name: bare}
+webhooks: [{name: a.b.c, sideEffects: None, admissionReviewVersions: [v1], clientConfig: {url: "https://a"}}]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata: {name: bare}
+webhooks: []
+---
+apiVersion: flowcontrol.apiserver.k8s.io/v1
+kind: FlowSchema
+metadata: {name: bare}
+spec: {priorityLevelConfiguration: {name: bare}}
+---
+apiVersion: flowcontrol.apiserver.k8s.io/v1
+kind: PriorityLevelConfiguration
+metadata: {name: bare}
+spec: {type: Limited, limited: {limitResponse: {type: Reject}}}

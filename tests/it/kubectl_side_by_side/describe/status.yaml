@@ -85,7 +85,7 @@ status:
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: web, namespace: full}
-status: {replicas: 4, updatedReplicas: 1, availableReplicas: 3, unavailableReplicas: 1, conditions: [{type: Available, status: "True", reason: MinimumReplicasAvailable}, {type: Progressing, status: "True", reason: ReplicaSetUpdated}]}
+status: {replicas: 4, updatedReplicas: 1, availableReplicas: 3, readyReplicas: 3, unavailableReplicas: 1, conditions: [{type: Available, status: "True", reason: MinimumReplicasAvailable}, {type: Progressing, status: "True", reason: ReplicaSetUpdated}]}
 ---
 apiVersion: apps/v1
 kind: DaemonSet

@@ -11,14 +11,9 @@ use crate::print::{self, Format};
 
 /// The command.
 pub fn run(invocation: &mut Invocation) -> Outcome {
-    let [file] = invocation.args() else {
-        return Err(Exit::error(format!(
-            "accepts 1 arg(s), received {}",
-            invocation.args().len()
-        )));
-    };
+    let file = Path::new(OsStr::from_bytes(&invocation.args()[0]));
     let format = Format::parse(invocation.text("write-out"))?;
-    let hash = hash(Path::new(OsStr::from_bytes(file)), invocation.int("rev"))
-        .map_err(|error| Exit::error(error.to_string()))?;
+    super::await_database(invocation, file)?;
+    let hash = hash(file, invocation.int("rev")).map_err(|error| Exit::error(error.to_string()))?;
     print::stdout(hash.show(format)?.as_bytes())
 }

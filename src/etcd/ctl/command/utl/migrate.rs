@@ -8,12 +8,10 @@ use crate::flags::Invocation;
 
 /// The command.
 pub fn run(invocation: &mut Invocation) -> Outcome {
-    let failed = |error: crate::etcdutl::OfflineError| Exit::error(error.to_string());
-    let target = Version::parse(invocation.text("target-version")).map_err(failed)?;
-    migrate(
-        Path::new(invocation.text("data-dir")),
-        target,
-        invocation.flag("force"),
-    )
-    .map_err(failed)
+    let target = Version::parse(invocation.text("target-version"))
+        .map_err(|error| Exit::bad_args(error.to_string()))?;
+    let data_dir = Path::new(invocation.text("data-dir"));
+    super::await_database(invocation, &crate::etcdutl::database_file(data_dir))?;
+    migrate(data_dir, target, invocation.flag("force"))
+        .map_err(|error| Exit::error(error.to_string()))
 }

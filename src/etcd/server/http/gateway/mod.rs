@@ -3,17 +3,18 @@
 mod json;
 mod text;
 
-use std::io;
+use std::{io, sync::Arc};
 
-use axum::{Router, body::Body, extract::Request, response::Response};
+use axum::{body::Body, extract::Request, response::Response};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use futures_util::stream;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use http_body_util::{BodyExt, Limited};
 use serde_json::Value;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tonic::Code;
 
-use super::{client::call_grpc, serve::Remote};
+use super::serve::Remote;
 use crate::answer;
 use crate::schema::{Method, Schema};
 use json::Json;
@@ -92,7 +93,9 @@ fn grpc_path(name: &str) -> String {
 #[derive(Clone)]
 pub struct Gateway {
     /// The services.
-    pub grpc: Router,
+    grpc: crate::rpc::Context,
+    /// etcd's gateway is a gRPC client with one connection, so its calls share one stream limit.
+    streams: Arc<Semaphore>,
 }
 
 /// A gRPC status that is not OK.
@@ -164,6 +167,16 @@ fn http_status(code: Code) -> StatusCode {
 }
 
 impl Gateway {
+    /// Calls beyond `max_streams` wait for others to end; 0 means no limit.
+    pub fn new(grpc: crate::rpc::Context, max_streams: u32) -> Self {
+        let permits = match max_streams {
+            0 => usize::MAX,
+            limit => limit as usize,
+        };
+        let streams = Arc::new(Semaphore::new(permits.min(Semaphore::MAX_PERMITS)));
+        Self { grpc, streams }
+    }
+
     /// Handles a request under `/v3/` or the legacy `/v3beta/`.
     pub async fn handle(&self, request: Request) -> Response {
         let path = request.uri().path().replacen("/v3beta/", "/v3/", 1);
@@ -242,7 +255,8 @@ impl Gateway {
             .body(Body::from(framed.freeze()))
             .map_err(|error| Failed::invalid(error.to_string()))?;
         call_request.headers_mut().extend(metadata);
-        let (parts, body) = call_grpc(&self.grpc, call_request).await.into_parts();
+        let permit = Arc::clone(&self.streams).acquire_owned().await.ok();
+        let (parts, body) = self.grpc.call(call_request).await.into_parts();
         if let Some(failed) = Failed::of(&parts.headers) {
             if method.streams_out {
                 return Ok(failed.stream_response());
@@ -257,8 +271,15 @@ impl Gateway {
             body,
             buffer: BytesMut::new(),
             output: &method.output,
+            _permit: permit,
         };
         let mut response = if method.streams_out {
+            // A refused keepalive sets the HTTP status, so its first result is awaited.
+            if path.ends_with("/LeaseKeepAlive")
+                && let Err(failed) = answers.prefetch().await
+            {
+                return Ok(failed.stream_response());
+            }
             answer::ok("application/json", Body::from_stream(answers.lines()))
         } else {
             let message = answers
@@ -330,6 +351,9 @@ fn messages(body: &str, many: bool) -> Result<Vec<&str>, String> {
     let mut found = Vec::new();
     let mut rest = body;
     while let Some((start, end)) = text::first_value(rest)? {
+        if found.len() == text::MAX_VALUES {
+            return Err(text::TOO_MANY_VALUES.into());
+        }
         found.push(&rest[start..end]);
         rest = &rest[end..];
         if !many {
@@ -343,14 +367,47 @@ fn messages(body: &str, many: bool) -> Result<Vec<&str>, String> {
     Ok(found)
 }
 
+/// Parses a body as for every route, and prints each request that results.
+#[cfg(any(test, feature = "fuzz"))]
+pub(crate) fn parse_for_all_routes(body: &str) -> Vec<String> {
+    let (schema, mut printed) = (Schema::get(), Vec::new());
+    for message in messages(body, true).unwrap_or_default() {
+        for method in ROUTES
+            .iter()
+            .filter_map(|(_, name)| schema.method(&grpc_path(name)))
+        {
+            if let Ok(bytes) = json::to_bytes(schema, &method.input, message) {
+                let request = json::from_bytes(schema, &method.input, bytes.into());
+                printed.push(request.expect("our own encoding").text(","));
+            }
+        }
+    }
+    printed
+}
+
 /// The messages of a gRPC response.
 struct Answers {
     body: Body,
     buffer: BytesMut,
     output: &'static str,
+    _permit: Option<OwnedSemaphorePermit>,
 }
 
 impl Answers {
+    /// Waits until the first message begins to arrive, or the stream ends.
+    async fn prefetch(&mut self) -> Result<(), Failed> {
+        let Some(Ok(frame)) = self.body.frame().await else {
+            return Ok(());
+        };
+        if let Some(data) = frame.data_ref() {
+            self.buffer.extend_from_slice(data);
+        }
+        frame
+            .trailers_ref()
+            .and_then(Failed::of)
+            .map_or(Ok(()), Err)
+    }
+
     /// The next message; `None` if the stream ended successfully.
     async fn next(&mut self) -> Result<Option<Json>, Failed> {
         let internal = |message: String| Failed {

@@ -2,7 +2,10 @@
 //! which etcd's gateway runs first.
 
 /// Maximum nesting depth, to protect the stack.
-const MAX_DEPTH: usize = 1000;
+const MAX_DEPTH: usize = 300;
+/// Maximum number of values. A parsed value can be 25 times as large as its text.
+pub(super) const MAX_VALUES: usize = 1 << 18;
+pub(super) const TOO_MANY_VALUES: &str = "exceeded max number of values";
 
 /// A value and its position in the source.
 #[derive(Debug, Clone, PartialEq)]
@@ -52,7 +55,11 @@ pub(super) fn place(text: &str, offset: usize) -> (usize, usize) {
 /// # Errors
 /// Go's message for the syntax error.
 pub(super) fn first_value(text: &str) -> Result<Option<(usize, usize)>, String> {
-    let mut reader = Reader { text, at: 0 };
+    let mut reader = Reader {
+        text,
+        at: 0,
+        values: 0,
+    };
     reader.blanks();
     if reader.at == text.len() {
         return Ok(None);
@@ -67,7 +74,11 @@ pub(super) fn first_value(text: &str) -> Result<Option<(usize, usize)>, String> 
 /// # Errors
 /// Go's message for the syntax error.
 pub(super) fn read(text: &str) -> Result<Node<'_>, String> {
-    let mut reader = Reader { text, at: 0 };
+    let mut reader = Reader {
+        text,
+        at: 0,
+        values: 0,
+    };
     reader.blanks();
     reader.value(MAX_DEPTH)
 }
@@ -75,6 +86,7 @@ pub(super) fn read(text: &str) -> Result<Node<'_>, String> {
 struct Reader<'a> {
     text: &'a str,
     at: usize,
+    values: usize,
 }
 
 impl<'a> Reader<'a> {
@@ -102,6 +114,10 @@ impl<'a> Reader<'a> {
     fn value(&mut self, depth: usize) -> Result<Node<'a>, String> {
         if depth == 0 {
             return Err("exceeded max depth".to_owned());
+        }
+        self.values += 1;
+        if self.values > MAX_VALUES {
+            return Err(TOO_MANY_VALUES.to_owned());
         }
         let start = self.at;
         let kind = match self.peek() {

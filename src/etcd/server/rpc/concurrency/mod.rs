@@ -15,7 +15,6 @@ use wire::{
         RangeResponse, RequestOp, ResponseOp, TxnRequest, TxnResponse, WatchCreateRequest,
         compare::{CompareResult, CompareTarget, TargetUnion},
         kv_server::Kv,
-        lease_server::Lease,
         range_request::{SortOrder, SortTarget},
         request_op, response_op,
     },
@@ -73,7 +72,7 @@ impl Caller {
             id: 0,
             ttl: SESSION_TTL,
         };
-        let granted = answer(Lease::lease_grant(&self.context, self.request(grant)).await)?;
+        let granted = answer(Context::lease_grant(&self.context, self.request(grant)).await)?;
         Ok(granted.id)
     }
 

@@ -1,7 +1,7 @@
 //! Opens or creates a member's database, or recovers it from a leader's snapshot
 //! (`etcdserver/backend.go`).
 
-use std::{cell::RefCell, fs, path::Path, sync::Arc, time::Instant};
+use std::{cell::RefCell, path::Path, sync::Arc, time::Instant};
 
 use mvcc::Store;
 use wal::Snapshotter;
@@ -64,6 +64,10 @@ impl Backend {
         }
         let db = bolt::Db::open(&paths.db, options.clone())
             .map_err(|error| unusable(&paths.db, &error))?;
+        if options.sync {
+            // If the last commit is only in the page cache, the pages it freed can't be reused yet.
+            db.sync().map_err(|error| unusable(&paths.db, &error))?;
+        }
         crate::info!("etcdserver/backend.go:81", "opened backend db",
             "path" => paths.db.display().to_string(), "took" => go::duration(begun.elapsed()));
         let ticks = config.election_ms / config.heartbeat_ms.max(1);
@@ -77,9 +81,11 @@ impl Backend {
                 // lease/lessor.go: defaultLeaseCheckpointInterval
                 lease_checkpoint_interval: config.lease_checkpoint.then_some(5 * 60 * 1000),
                 lease_checkpoint_persist: config.lease_checkpoint_persist,
+                max_learners: config.max_learners,
             },
         )?;
-        crate::info!("mvcc/kvstore.go:423", "kvstore restored", "current-rev" => store.revision());
+        super::super::versions::check_storage(&store)?;
+        log_restored(&store);
         Ok(Self {
             store: Arc::new(store),
             db,
@@ -113,6 +119,15 @@ impl Backend {
     }
 }
 
+pub(crate) fn log_restored(store: &Store) {
+    if store.compact_revision() > 0 {
+        crate::info!("mvcc/kvstore.go:346", "restored last compact revision",
+            "meta-bucket-name" => "meta", "meta-bucket-name-key" => "finishedCompactRev",
+            "restored-compact-revision" => store.compact_revision());
+    }
+    crate::info!("mvcc/kvstore.go:423", "kvstore restored", "current-rev" => store.revision());
+}
+
 /// Replaces the member's database with the one received with a raft snapshot.
 fn take_over(paths: &Paths, snapshotter: &Snapshotter, snapshot: u64) -> Result<(), EtcdError> {
     let lost = |error: String| EtcdError::Panic {
@@ -136,7 +151,7 @@ fn take_over(paths: &Paths, snapshotter: &Snapshotter, snapshot: u64) -> Result<
             came.display()
         )));
     }
-    fs::rename(&came, &paths.db).map_err(|error| {
+    vfs::fs().rename(&came, &paths.db).map_err(|error| {
         lost(format!(
             "failed to rename database snapshot file ({})",
             go::errno(&error)
@@ -146,7 +161,10 @@ fn take_over(paths: &Paths, snapshotter: &Snapshotter, snapshot: u64) -> Result<
 
 /// Reads a database's consistent index without modifying it; 0 if there is none.
 fn index_of(path: &Path) -> Result<u64, EtcdError> {
-    if fs::metadata(path).is_ok_and(|file| file.len() == 0) || !path.exists() {
+    if !vfs::fs()
+        .metadata(path)
+        .is_ok_and(|file| file.size_bytes > 0)
+    {
         return Ok(0);
     }
     let options = bolt::Options {

@@ -6,7 +6,7 @@ use std::{collections::BTreeSet, net::ToSocketAddrs, time::Duration};
 use mvcc::Member;
 use serde::Serialize;
 
-use super::super::{Config, EtcdError, Identity, PeerClient, VERSION};
+use super::super::{Config, EtcdError, Identity, PeerClient};
 use super::start_error;
 
 /// `--initial-cluster` as members.
@@ -223,19 +223,15 @@ async fn check_compatible(
     own: u64,
     peers: &dyn PeerClient,
 ) -> Result<(), EtcdError> {
-    let number = |version: &str| {
-        let mut parts = version.split('.').map(str::parse::<u64>);
-        Some((parts.next()?.ok()?, parts.next()?.ok()?))
-    };
-    let highest = number(VERSION);
+    let highest = etcd_line::Line::current().numbers();
     let mut told = false;
     for member in existing.iter().filter(|member| member.id != own) {
         for url in &member.peer_urls {
             let Ok(versions) = peers.version(url.clone(), Duration::from_secs(5)).await else {
                 continue;
             };
-            if let Some(version) = number(&versions.cluster) {
-                if version < (3, 0) || Some(version) > highest {
+            if let Some(version) = etcd_line::major_minor(&versions.cluster) {
+                if version < (3, 0) || version > highest {
                     return Err(start_error("incompatible with current running cluster"));
                 }
                 told = true;

@@ -12,7 +12,7 @@ use wire::{
 };
 
 use super::{
-    super::{Config, EtcdError, Identity, apply::Applied, cluster_log, snapshots},
+    super::{Config, EtcdError, Identity, apply::Applied, cluster_log, snapshots, versions},
     Backend, Boot, Paths, change_entry, memory_log, storage, wal_options,
 };
 
@@ -35,6 +35,12 @@ pub(super) fn restart(
         Err(error) => return Err(storage(error)),
     };
     let backend = Backend::recover(config, paths, &snapshotter, snapshot.as_ref())?;
+    if !config.unsafe_no_fsync {
+        // The last process may have been killed between a rename and its sync.
+        super::sync_names(&[&paths.db])?;
+        // The parent of `--wal-dir` may not be readable.
+        let _ = vfs::fs().sync_parent(&paths.wal);
+    }
 
     let from = snapshot
         .as_ref()
@@ -57,6 +63,23 @@ pub(super) fn restart(
     };
     let mut hard_state = contents.hard_state;
     let mut entries = contents.entries;
+    #[cfg(test)]
+    if crate::testing::Bug::LoseHardState.is_planted() {
+        hard_state.term = entries.last().map_or(from.term, |entry| entry.term);
+        hard_state.vote = 0;
+    }
+    #[cfg(test)]
+    if crate::testing::Bug::TrustTornRecord.is_planted() && repaired {
+        let next = from.index + entries.len() as u64 + 1;
+        let torn = Vec::from_iter(crate::testing::bugs::torn_entry(&paths.wal, next));
+        wal.save(&hard_state, &torn).map_err(storage)?;
+        entries.extend(torn);
+    }
+    #[cfg(test)]
+    if crate::testing::Bug::ApplyTwice.is_planted() {
+        let (index, term) = backend.store.durable_index();
+        backend.store.set_position(index.saturating_sub(1), term);
+    }
     if config.force_new_cluster {
         force_alone(
             &mut wal,
@@ -66,7 +89,7 @@ pub(super) fn restart(
             &mut entries,
         )?;
     } else {
-        crate::info!("etcdserver/raft.go:541", "restarting local member",
+        crate::info!("etcdserver/raft.go:540", "restarting local member",
             "cluster-id" => format!("{:x}", identity.cluster_id),
             "local-member-id" => format!("{:x}", identity.member_id),
             "commit-index" => hard_state.commit);
@@ -77,24 +100,25 @@ pub(super) fn restart(
         return Err(EtcdError::log_lost(hard_state.commit, last));
     }
     if let Some(snapshot) = &snapshot {
-        snapshots::recover_v2(&backend.store, snapshot).map_err(EtcdError::Storage)?;
+        snapshots::recover_v2(config, &backend.store, snapshot).map_err(EtcdError::Start)?;
         crate::info!("etcdserver/server.go:511", "recovered v2 store from snapshot",
             "snapshot-index" => snapshot.metadata.index,
             "snapshot-size" => go::humanize::bytes(snapshot.encoded_len() as u64));
     }
     // Membership is rebuilt from the snapshot and all later entries. The database only applies
     // those above its consistent index.
-    let membership = match &snapshot {
+    let mut membership = match &snapshot {
         Some(snapshot) => snapshots::membership(snapshot).map_err(storage)?,
         None => mvcc::Membership::default(),
     };
+    let stored = backend.store.membership();
+    membership.downgrade = stored.downgrade.clone();
+    if etcd_line::since_3_6() {
+        membership.version = stored.version.clone();
+    }
     cluster_log::recovered(identity, &membership);
-    let downgrade = backend.store.membership().downgrade.clone();
-    may_start(&downgrade)?;
-    backend.store.set_membership(mvcc::Membership {
-        downgrade,
-        ..membership
-    });
+    backend.store.set_membership(membership);
+    versions::adopt(&backend.store)?;
     let metadata = snapshot.map(|snapshot| snapshot.metadata);
     let at = metadata.clone().unwrap_or_default();
     Ok(Boot {
@@ -175,21 +199,5 @@ fn force_alone(
     }
     crate::info!("etcdserver/raft.go:618", "forcing restart member",
         "local-member-id" => format!("{own:x}"), "commit-index" => hard_state.commit);
-    Ok(())
-}
-
-/// During a downgrade, only the target version may start (`mustDetectDowngrade`).
-fn may_start(downgrade: &mvcc::Downgrade) -> Result<(), EtcdError> {
-    use crate::server::VERSION;
-    let own = crate::server::downgrade::cluster_version(VERSION);
-    let target = crate::server::downgrade::cluster_version(&downgrade.target_version);
-    if downgrade.enabled && target.is_some() && target != own {
-        return Err(EtcdError::Start(format!(
-            "invalid downgrade; server version is not allowed to join when downgrade is enabled \
-             (current server version {VERSION}, target cluster version {}); \
-             start it with a server of that version, or cancel the downgrade",
-            downgrade.target_version
-        )));
-    }
     Ok(())
 }

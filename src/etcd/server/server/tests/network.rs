@@ -12,7 +12,7 @@ use wire::{etcdserverpb as pb, raftpb::Message};
 
 use crate::server::{
     BoxFuture, EtcdError, Identity, IncomingSnapshot, Inner, Network, PeerClient, PeerMembers,
-    PeerVersions, RaftInbox, Server, SnapshotSource, Transport, VERSION,
+    PeerVersions, RaftInbox, Server, SnapshotSource, Transport,
 };
 
 #[derive(Default)]
@@ -121,15 +121,7 @@ impl Transport for MemoryTransport {
     fn send_snapshot(&self, message: Message, db: Box<dyn SnapshotSource>) {
         let network = self.network.clone();
         let own = self.id;
-        tokio::runtime::Handle::try_current().map_or_else(
-            // Called on the apply thread, which is outside of the runtime.
-            |_| {
-                drop(std::thread::spawn(move || {
-                    deliver(&network, own, message, db)
-                }))
-            },
-            |runtime| drop(runtime.spawn_blocking(|| ())),
-        );
+        tokio::task::spawn_blocking(move || deliver(&network, own, message, db));
     }
 
     fn add_peer(&self, _: u64, _: Vec<String>) {}
@@ -191,7 +183,7 @@ impl PeerClient for MemoryNetwork {
         Box::pin(async move {
             let server = self.server(&url)?;
             Ok(PeerVersions {
-                server: VERSION.into(),
+                server: etcd_line::version().into(),
                 cluster: server
                     .cluster_version()
                     .unwrap_or_else(|| "not_decided".into()),

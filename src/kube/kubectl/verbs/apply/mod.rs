@@ -1,9 +1,9 @@
 //! `kubectl apply`.
 //!
-//! Reference: `kubectl/pkg/cmd/apply` of Kubernetes 1.32.
+//! Reference: `kubectl/pkg/cmd/apply` of Kubernetes 1.37.
 
 mod last_applied;
-mod prune;
+pub mod prune;
 
 use super::LAST_APPLIED;
 use super::create::{creation_target, save_config};
@@ -12,7 +12,7 @@ use crate::command::{Action, Command};
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
 use crate::flags::{self, usage};
-use crate::print::{DryRun, Results, dry_run, with_dry_run};
+use crate::print::{DryRun, Results, dry_run};
 use crate::record::record;
 use crate::source::{self, Item};
 use go::pflag::{Flag, Kind};
@@ -75,10 +75,7 @@ async fn run(cx: &Cx) -> Outcome {
         false => Vec::new(),
     };
     check(cx, dry_run)?;
-    let selector = kube_api::selector::LabelSelector::parse(cx.text("selector"))
-        .map_err(|e| Error::Message(e.to_string()))?;
     let mut items = source::from_files(cx).await?;
-    items.retain(|item| selector.matches(&item.object["metadata"]["labels"]));
     if items.is_empty() {
         return fail("no objects passed to apply");
     }
@@ -144,12 +141,11 @@ fn check(cx: &Cx, dry_run: DryRun) -> Outcome {
 }
 
 async fn server_side(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<(Value, &'static str)> {
-    let manager = Some(cx.text("field-manager"))
-        .filter(|m| !m.is_empty())
-        .unwrap_or("kubectl");
-    let path = with_dry_run(Target::new(item.path()), dry_run)
-        .with("fieldManager", manager)
-        .with("fieldValidation", "Strict")
+    let path = match cx.text("subresource") {
+        "" => item.path(),
+        subresource => format!("{}/{subresource}", item.path()),
+    };
+    let path = target(cx, path, dry_run)
         .with(
             "force",
             if cx.bool("force-conflicts") {
@@ -169,12 +165,57 @@ async fn server_side(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<(Value, &
     }
 }
 
-/// The object as it would be after `apply`, according to a dry run.
+/// A write's path and query. The default field manager depends on the kind of apply.
+fn target(cx: &Cx, path: String, dry_run: DryRun) -> Target {
+    let target = creation_target(cx, path, dry_run);
+    match (cx.text("field-manager"), cx.bool("server-side")) {
+        ("", true) => target.with("fieldManager", "kubectl"),
+        ("", false) => target.with("fieldManager", "kubectl-client-side-apply"),
+        _ => target,
+    }
+}
+
+/// The object as it would be after `apply`, according to a dry run, but with its last applied
+/// configuration unchanged. `live` is null if the object doesn't exist.
 ///
 /// # Errors
 /// A request fails.
-pub async fn preview(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<(Value, &'static str)> {
-    client_side(cx, item, dry_run).await
+pub async fn preview(cx: &Cx, item: &Item, live: &Value) -> Outcome<Value> {
+    let (client, target) = (cx.client()?, |path| target(cx, path, DryRun::Server));
+    if cx.bool("server-side") {
+        let path = target(item.path())
+            .with("force", cx.text("force-conflicts"))
+            .finish();
+        return client
+            .patch(&path, APPLY_PATCH, item.object.to_string())
+            .await;
+    }
+    if live.is_null() {
+        return client
+            .post(&target(item.collection()).finish(), &item.object)
+            .await;
+    }
+    let mut modified = item.object.clone();
+    kube_api::object::set_default(&mut modified, "metadata.annotations", json!({}));
+    let (patch, media_type) = three_way(item, &modified, live);
+    client
+        .patch(&target(item.path()).finish(), media_type, patch.to_string())
+        .await
+}
+
+/// The patch of a client-side apply, and its media type.
+fn three_way(item: &Item, modified: &Value, current: &Value) -> (Value, &'static str) {
+    let original = serde_json::from_str(annotation(current, LAST_APPLIED)).unwrap_or_default();
+    let shape = item.res.shape();
+    let patch = kube_api::threeway::patch(&original, modified, current, shape.as_deref());
+    (
+        patch,
+        if shape.is_some() {
+            STRATEGIC_PATCH
+        } else {
+            MERGE_PATCH
+        },
+    )
 }
 
 async fn client_side(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<(Value, &'static str)> {
@@ -262,10 +303,7 @@ async fn create(
     if dry_run == DryRun::Client {
         return Ok((modified, "created"));
     }
-    let mut target = creation_target(cx, item.collection(), dry_run);
-    if cx.text("field-manager").is_empty() {
-        target = target.with("fieldManager", "kubectl-client-side-apply");
-    }
+    let target = target(cx, item.collection(), dry_run);
     let created = cx.client()?.post(&target.finish(), &modified).await;
     let created = created.map_err(|e| e.with_source("creating", &item.source))?;
     Ok((created, "created"))
@@ -279,35 +317,25 @@ async fn patch_existing(
     dry_run: DryRun,
 ) -> Outcome<(Value, &'static str)> {
     let last = annotation(current, LAST_APPLIED);
-    if last.is_empty() && dry_run != DryRun::Client {
+    if last.is_empty() {
         eprintln!(
             "Warning: resource {}/{} is missing the {LAST_APPLIED} annotation which is required by kubectl apply. kubectl apply should only be used on resources created declaratively by either kubectl create --save-config or kubectl apply. The missing annotation will be patched automatically.",
             item.res.plural, item.name
         );
     }
-    if dry_run == DryRun::Client {
-        // Google's kubectl does not even look whether anything would change.
-        return Ok((current.clone(), "configured"));
-    }
-    let original: Value = serde_json::from_str(last).unwrap_or(Value::Null);
-    let shape = item.res.shape();
-    let patch = kube_api::threeway::patch(&original, modified, current, shape.as_deref());
+    let (patch, media_type) = three_way(item, modified, current);
     if patch == json!({}) {
         return Ok((current.clone(), "unchanged"));
     }
-    let manager = Some(cx.text("field-manager")).filter(|m| !m.is_empty());
-    let path = with_dry_run(Target::new(item.path()), dry_run)
-        .with(
-            "fieldManager",
-            manager.unwrap_or("kubectl-client-side-apply"),
-        )
-        .with("fieldValidation", "Strict")
-        .finish();
-    let media_type = if shape.is_some() {
-        STRATEGIC_PATCH
-    } else {
-        MERGE_PATCH
-    };
+    if dry_run == DryRun::Client {
+        let merged = match item.res.shape() {
+            Some(shape) => kube_api::patch::strategic_merge(current, &patch, &shape)
+                .map_err(|e| Error::Message(format!("applying patch locally: {e}")))?,
+            None => kube_api::patch::merge_patch(current, &patch),
+        };
+        return Ok((merged, "configured"));
+    }
+    let path = target(cx, item.path(), dry_run).finish();
     let after = cx
         .client()?
         .patch(&path, media_type, go::json::compact(&patch))

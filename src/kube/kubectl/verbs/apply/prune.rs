@@ -1,6 +1,6 @@
 //! `kubectl apply --prune`: deletes applied objects that are no longer in the files.
 //!
-//! Reference: `kubectl/pkg/cmd/apply/prune.go`, `kubectl/pkg/util/prune` of Kubernetes 1.32.
+//! Reference: `kubectl/pkg/cmd/apply/prune.go`, `kubectl/pkg/util/prune` of Kubernetes 1.37.
 
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
@@ -60,7 +60,7 @@ pub(super) fn check(cx: &Cx) -> Outcome {
 ///
 /// # Errors
 /// An entry isn't GROUP/VERSION/KIND, or the server doesn't have the type.
-pub(super) async fn allowed(cx: &Cx) -> Outcome<Vec<Res>> {
+pub async fn allowed(cx: &Cx) -> Outcome<Vec<Res>> {
     let mut found = Vec::new();
     for word in cx.flags.list("prune-allowlist") {
         let [group, version, kind] = word.split('/').collect::<Vec<_>>()[..] else {
@@ -90,6 +90,26 @@ pub(super) async fn prune(
     dry_run: DryRun,
     results: &Results<'_>,
 ) -> Outcome {
+    let options = delete::Options {
+        grace: cx.flags.int("grace-period"),
+        cascade: delete::cascade(cx)?,
+        dry_run,
+    };
+    for item in obsolete(cx, allowed, applied).await? {
+        if dry_run != DryRun::Client {
+            delete::delete_one(cx, &item, &options).await?;
+        }
+        results.print(&item.res, &item.object, "pruned")?;
+    }
+    Ok(())
+}
+
+/// The objects that pruning deletes.
+pub async fn obsolete(
+    cx: &Cx,
+    allowed: Vec<Res>,
+    applied: &[(&Item, Value)],
+) -> Outcome<Vec<Item>> {
     let kinds = if allowed.is_empty() {
         eprintln!(
             "{} Deprecated: kubectl apply will no longer prune non-namespaced resources by default when used with the --namespace flag in a future release. To preserve the current behaviour, list the resources you want to target explicitly in the --prune-allowlist flag.",
@@ -108,11 +128,7 @@ pub(super) async fn prune(
     if cx.namespace_enforced() {
         namespaces.insert(cx.namespace()?);
     }
-    let options = delete::Options {
-        grace: cx.flags.int("grace-period"),
-        cascade: delete::cascade(cx)?,
-        dry_run,
-    };
+    let mut obsolete = Vec::new();
     let places = namespaces
         .iter()
         .map(|namespace| (namespace.as_str(), true))
@@ -131,19 +147,13 @@ pub(super) async fn prune(
             let found = source::list_in(cx, res, namespace, "", cx.text("selector")).await;
             for item in found.map_err(fail)? {
                 let was_applied = !annotation(&item.object, LAST_APPLIED).is_empty();
-                if !was_applied || kept.contains(text(&item.object, "metadata.uid")) {
-                    continue;
+                if was_applied && !kept.contains(text(&item.object, "metadata.uid")) {
+                    obsolete.push(item);
                 }
-                if dry_run != DryRun::Client {
-                    delete::delete_one(cx, &item, &options)
-                        .await
-                        .map_err(fail)?;
-                }
-                results.print(res, &item.object, "pruned")?;
             }
         }
     }
-    Ok(())
+    Ok(obsolete)
 }
 
 /// `apps/v1`, and `/v1` for the core group.

@@ -125,22 +125,6 @@ pub(super) fn put_entry(
     })
 }
 
-/// Shows paths relative to the kubeconfig that defines each entry.
-pub(super) fn loosen(config: &Kubeconfig, shown: &mut Value) -> Outcome {
-    for section in [Section::Clusters, Section::Users] {
-        let Some(entries) = shown[section.list()].as_array_mut() else {
-            continue;
-        };
-        for entry in entries {
-            let path = home(config, section, text(entry, "name"));
-            if let Some(directory) = std::path::absolute(&path)?.parent() {
-                kubeconfig::loosen_files(&mut entry[section.body()], section, directory);
-            }
-        }
-    }
-    Ok(())
-}
-
 /// The wrong number of arguments: Google's kubectl prints its help, too.
 pub(super) fn unexpected<T>(cx: &Cx, words: &str) -> Outcome<T> {
     put(&super::help(cx))?;

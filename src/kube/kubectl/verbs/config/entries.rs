@@ -47,7 +47,7 @@ pub static SET_CONTEXT: Command = Command {
     flags: &[&[
         Flag::new("cluster", Kind::Text, "", "The kubeconfig cluster that the context refers to."),
         Flag::new("current", Kind::Bool, "false", "Change the current context instead of a named one."),
-        Flag::new("namespace", Kind::Text, "", "The context's default namespace."),
+        Flag::new("namespace", Kind::Text, "", "The context's default namespace.").short('n'),
         Flag::new("user", Kind::Text, "", "The kubeconfig user that the context refers to."),
     ]],
     examples: &[

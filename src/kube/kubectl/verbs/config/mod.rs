@@ -1,6 +1,6 @@
 //! `kubectl config`. The read-only commands are here, and the editing commands in the submodules.
 //!
-//! Reference: `kubectl/pkg/cmd/config` of Kubernetes 1.32.
+//! Reference: `kubectl/pkg/cmd/config` of Kubernetes 1.37.
 
 mod edit;
 mod entries;
@@ -155,11 +155,8 @@ fn view(cx: &Cx, config: &Kubeconfig) -> Outcome {
     // A self-contained kubeconfig needs its keys.
     if cx.bool("flatten") {
         flatten(&mut shown)?;
-    } else {
-        edit::loosen(config, &mut shown)?;
-        if !cx.bool("raw") {
-            shown = kubeconfig::redacted(&shown);
-        }
+    } else if !cx.bool("raw") {
+        shown = kubeconfig::redacted(&shown);
     }
     match Format::from_flags(cx, false)? {
         Format::Plain => put(&go::yaml::to_string(&shown)),

@@ -1,6 +1,6 @@
 //! `create configmap`, `create secret …`.
 
-use super::{begin, finish, one_name};
+use super::{begin, one_name};
 use crate::command::{Action, Command};
 use crate::cx::Cx;
 use crate::error::{Error, Outcome, fail};
@@ -8,7 +8,7 @@ use crate::flags;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use go::pflag::{Flag, Kind};
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 use std::path::Path;
 
 const APPEND_HASH_FLAG: Flag = Flag::new(
@@ -287,15 +287,34 @@ async fn configmap(cx: &Cx) -> Outcome {
     if !binary.is_empty() {
         object["binaryData"] = Value::Object(binary);
     }
-    refuse_hash(cx)?;
     finish(cx, object, "failed to create configmap:").await
 }
 
-fn refuse_hash(cx: &Cx) -> Outcome {
+/// Creates a ConfigMap or Secret. `--append-hash` extends its name first.
+async fn finish(cx: &Cx, mut object: Value, failure: &str) -> Outcome {
+    use sha2::{Digest as _, Sha256};
+    // Hexadecimal digits, with those replaced that could spell words.
+    const DIGITS: &[u8] = b"gh2k456789mbcdtf";
     if cx.bool("append-hash") {
-        return fail("--append-hash is not supported by this kubectl");
+        let name = kube_api::object::name(&object).to_owned();
+        let data = object.get("data").cloned().unwrap_or_else(|| json!({}));
+        let mut content = json!({"kind": object["kind"], "name": name, "data": data});
+        if object["kind"] == "Secret" {
+            content["type"] = json!(kube_api::object::text(&object, "type"));
+        } else if let Some(binary) = object.get("binaryData") {
+            content["binaryData"] = binary.clone();
+        }
+        let digest = Sha256::digest(go::json::compact(&content));
+        let digits = digest
+            .iter()
+            .take(5)
+            .flat_map(|byte| [byte >> 4, byte & 15]);
+        let hash: String = digits
+            .map(|digit| char::from(DIGITS[usize::from(digit)]))
+            .collect();
+        object["metadata"]["name"] = json!(format!("{name}-{hash}"));
     }
-    Ok(())
+    super::finish(cx, object, failure).await
 }
 
 fn encode(entries: Entries) -> Outcome<Map<String, Value>> {
@@ -328,7 +347,6 @@ async fn generic(cx: &Cx) -> Outcome {
     if !cx.text("type").is_empty() {
         object["type"] = Value::from(cx.text("type"));
     }
-    refuse_hash(cx)?;
     finish(cx, object, "failed to create secret").await
 }
 
@@ -353,7 +371,6 @@ async fn tls(cx: &Cx) -> Outcome {
         ("tls.key".to_owned(), key),
     ])?);
     object["type"] = Value::from("kubernetes.io/tls");
-    refuse_hash(cx)?;
     finish(cx, object, "failed to create secret").await
 }
 
@@ -405,6 +422,5 @@ async fn registry(cx: &Cx) -> Outcome {
         ".dockerconfigjson".to_owned(),
         content.into_bytes(),
     )])?);
-    refuse_hash(cx)?;
     finish(cx, object, "failed to create secret").await
 }

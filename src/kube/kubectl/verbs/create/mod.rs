@@ -1,8 +1,8 @@
 //! `kubectl create`: from files, and from flags.
 //!
-//! Reference: `kubectl/pkg/cmd/create` of Kubernetes 1.32. Objects made from flags have the shape
+//! Reference: `kubectl/pkg/cmd/create` of Kubernetes 1.37. Objects made from flags have the shape
 //! that Google's kubectl prints in a client-side dry run: typed structs leave
-//! `creationTimestamp: null`, `resources: {}`, `status: {}`.
+//! `resources: {}`, `status: {}`.
 
 mod binding;
 mod data;
@@ -134,7 +134,7 @@ fn begin(api_version: &str, kind: &str, name: &str) -> Value {
     json!({
         "apiVersion": api_version,
         "kind": kind,
-        "metadata": {"creationTimestamp": null, "name": name},
+        "metadata": {"name": name},
     })
 }
 
@@ -171,7 +171,7 @@ async fn finish(cx: &Cx, mut object: Value, failure: &str) -> Outcome {
         }
     }
     if cx.bool("save-config") {
-        save_config(&mut object);
+        save_typed_config(&mut object);
     }
     if dry_run == DryRun::Client {
         return results.print(res, &object, "created");
@@ -205,6 +205,25 @@ pub fn save_config(object: &mut Value) {
     kube_api::object::set_annotation(object, super::LAST_APPLIED, &last_applied(&bare));
 }
 
+/// Like [`save_config`], for a generated object, whose fields are in struct order.
+pub fn save_typed_config(object: &mut Value) {
+    let pretty = kube_api::typed::json_pretty(object);
+    let lines = pretty
+        .lines()
+        .map(str::trim)
+        .map(|line| match line.split_once("\": ") {
+            Some((key, value)) if !key.ends_with('\\') && !key.is_empty() => {
+                format!("{key}\":{value}")
+            }
+            _ => line.to_owned(),
+        });
+    kube_api::object::set_annotation(
+        object,
+        super::LAST_APPLIED,
+        &(String::from_iter(lines) + "\n"),
+    );
+}
+
 /// The text of the annotation: the object on one line, as Google's encoder ends
 /// it, with a line break.
 pub fn last_applied(object: &Value) -> String {
@@ -217,7 +236,7 @@ pub fn last_applied(object: &Value) -> String {
 
 async fn files(cx: &Cx) -> Outcome {
     if !cx.text("raw").is_empty() {
-        return raw(cx).await;
+        return raw(cx, Method::POST).await;
     }
     if !cx.flags.has_files() && !cx.flags.given("kustomize") {
         return fail("must specify one of -f and -k");
@@ -260,7 +279,8 @@ async fn create_item(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<Value> {
     cx.client()?.post(&path, &object).await
 }
 
-async fn raw(cx: &Cx) -> Outcome {
+/// Sends the file to the path in `--raw`.
+pub async fn raw(cx: &Cx, method: Method) -> Outcome {
     let files = cx.flags.list("filename");
     let [_] = files[..] else {
         return fail("--raw can only use a single local file or stdin");
@@ -270,7 +290,7 @@ async fn raw(cx: &Cx) -> Outcome {
     let headers = [("content-type", "application/json")];
     let answer = cx
         .client()?
-        .bytes(Method::POST, cx.text("raw"), &headers, body)
+        .bytes(method, cx.text("raw"), &headers, body)
         .await?;
     crate::cx::put_bytes(&answer)
 }
@@ -324,7 +344,7 @@ async fn token(cx: &Cx) -> Outcome {
     }
     let request = json!({
         "apiVersion": "authentication.k8s.io/v1", "kind": "TokenRequest",
-        "metadata": {"creationTimestamp": null}, "spec": spec,
+        "metadata": {}, "spec": spec,
     });
     let namespace = cx.namespace()?;
     let path = resources::SERVICE_ACCOUNTS.path(&namespace, name) + "/token";
@@ -338,7 +358,12 @@ async fn token(cx: &Cx) -> Outcome {
         return fail("failed to create token: no token in server response");
     }
     if cx.text("output").is_empty() {
-        return say(token);
+        // A line break is only for people.
+        return if std::io::IsTerminal::is_terminal(&std::io::stdout()) {
+            say(token)
+        } else {
+            crate::cx::put(token)
+        };
     }
     let format = crate::print::Format::from_flags(cx, false)?;
     crate::cx::put(&format.render(cx, &answer)?)

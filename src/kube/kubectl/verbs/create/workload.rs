@@ -115,7 +115,7 @@ async fn deployment(cx: &Cx) -> Outcome {
         "selector": {"matchLabels": labels},
         "strategy": {},
         "template": {
-            "metadata": {"creationTimestamp": null, "labels": labels},
+            "metadata": {"labels": labels},
             "spec": {"containers": containers},
         },
     });
@@ -144,7 +144,7 @@ async fn job(cx: &Cx) -> Outcome {
     if from.is_empty() {
         object["spec"] = json!({
             "template": {
-                "metadata": {"creationTimestamp": null},
+                "metadata": {},
                 "spec": {"containers": [job_container(cx, name)], "restartPolicy": "Never"},
             },
         });
@@ -192,9 +192,9 @@ async fn cronjob(cx: &Cx) -> Outcome {
     let mut object = begin("batch/v1", "CronJob", name);
     object["spec"] = json!({
         "jobTemplate": {
-            "metadata": {"creationTimestamp": null, "name": name},
+            "metadata": {"name": name},
             "spec": {"template": {
-                "metadata": {"creationTimestamp": null},
+                "metadata": {},
                 "spec": {"containers": [job_container(cx, name)], "restartPolicy": restart},
             }},
         },

@@ -30,7 +30,6 @@ use crate::source::{self, Item, Selection};
 use go::pflag::{Flag, Kind};
 use kube_api::object::{controller_of, list, text};
 use kube_api::request::Target;
-use kube_api::selector::LabelSelector;
 use serde_json::Value;
 
 pub use events::interval;
@@ -113,11 +112,7 @@ async fn selected(cx: &Cx) -> Outcome<(Vec<Item>, Vec<Error>)> {
                 "when paths, URLs, or stdin is provided as input, you may not specify resource arguments as well",
             );
         }
-        let selector = LabelSelector::parse(cx.text("selector"));
-        let selector = selector.map_err(|e| Error::Message(e.to_string()))?;
-        let mut items = source::from_files(cx).await?;
-        items.retain(|item| selector.matches(&item.object["metadata"]["labels"]));
-        items
+        source::from_files(cx).await?
     } else {
         if cx.args().is_empty() {
             return fail(

@@ -96,6 +96,11 @@ impl Page {
         self.text.clear();
     }
 
+    /// The text with tabs between its columns.
+    pub fn unaligned(self) -> String {
+        self.done + &self.text
+    }
+
     /// The laid out text.
     pub fn finish(mut self) -> String {
         self.flush();

@@ -1,7 +1,7 @@
 //! `kubectl rollout`.
 //!
 //! Reference: `kubectl/pkg/cmd/rollout`, `kubectl/pkg/polymorphichelpers` of
-//! Kubernetes 1.32.
+//! Kubernetes 1.37.
 
 mod history;
 mod status;
@@ -258,6 +258,14 @@ async fn undo(cx: &Cx) -> Outcome {
     let dry_run = dry_run(cx)?;
     let (items, mut errors) = targets(cx).await?;
     for item in items {
+        if !kube_api::object::annotation(&item.object, super::LAST_APPLIED).is_empty() {
+            eprintln!(
+                "Warning: resource {}/{} was previously managed with 'kubectl apply'. Rolling back will not update the {} annotation, which may cause unexpected behavior on future 'kubectl apply' operations. Consider using 'kubectl apply' with your previous configuration file instead.",
+                item.res.plural,
+                item.name,
+                super::LAST_APPLIED
+            );
+        }
         match undo_one(cx, &item, dry_run).await {
             Ok(happened) => results.print(&item.res, &item.object, &happened)?,
             Err(e) => errors.push(e),
@@ -275,8 +283,10 @@ fn no_revisions(item: &Item, lacks: &str) -> String {
             item.res.kind
         ),
         _ => format!(
-            "no {lacks} has been implemented for \"{}\"",
-            group_kind(item)
+            "error retrieving {lacks} for \"{}\", no visitor method exists for {{{} {}}}",
+            group_kind(item),
+            item.res.group,
+            item.res.kind
         ),
     }
 }
@@ -308,7 +318,7 @@ async fn undo_one(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<String> {
         labels.remove("pod-template-hash");
     }
     if dry_run == DryRun::Client {
-        return Ok(history::template(&template).trim_end().to_owned());
+        return Ok(history::template(&template));
     }
     if item.object["spec"]["paused"] == true {
         return fail(

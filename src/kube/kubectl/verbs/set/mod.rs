@@ -1,6 +1,6 @@
 //! `kubectl set`: selects the objects and sends the patches. The submodules make the changes.
 //!
-//! Reference: `kubectl/pkg/cmd/set` of Kubernetes 1.32.
+//! Reference: `kubectl/pkg/cmd/set` of Kubernetes 1.37.
 
 mod env;
 mod selector;

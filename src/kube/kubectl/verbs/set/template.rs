@@ -151,7 +151,12 @@ pub(super) fn pod_spec<'a>(item: &Item, object: &'a mut Value) -> Outcome<&'a mu
         .filter(|v| v.is_object());
     match found {
         Some(spec) => Ok(spec),
-        None => fail(format!("{} does not have a pod template", item.display())),
+        None => fail(format!(
+            "{} the object is not a pod or does not have a pod template: *{}.{}",
+            item.display(),
+            item.res.version,
+            item.res.kind
+        )),
     }
 }
 

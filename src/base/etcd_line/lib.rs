@@ -1,0 +1,105 @@
+//! etcd's release lines, and which of them this process follows.
+//!
+//! `etcd`, `etcdctl` and `etcdutl` follow [`VARIABLE`], else the line that a lab installed on the
+//! node ([`NODE_FILE`]), else 3.5.
+#![forbid(unsafe_code)]
+
+use std::sync::OnceLock;
+
+/// The environment variable that selects the line. Empty means unset.
+pub const VARIABLE: &str = "KUBEDRILL_ETCD_VERSION";
+
+/// The file that names the line of a node's preinstalled programs.
+pub const NODE_FILE: &str = "/var/lib/kubedrill/etcd-version";
+
+/// A minor release of etcd.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Line {
+    /// etcd 3.5.
+    #[default]
+    V3_5,
+    /// etcd 3.6.
+    V3_6,
+    /// etcd 3.7.
+    V3_7,
+}
+
+static CURRENT: OnceLock<Line> = OnceLock::new();
+
+impl Line {
+    /// All lines, oldest first.
+    pub const ALL: [Self; 3] = [Self::V3_5, Self::V3_6, Self::V3_7];
+
+    /// The release whose behaviour is reproduced, such as `3.5.16`.
+    pub const fn version(self) -> &'static str {
+        match self {
+            Self::V3_5 => "3.5.16",
+            Self::V3_6 => "3.6.17",
+            Self::V3_7 => "3.7.4",
+        }
+    }
+
+    /// The major and minor version, such as `3.5`.
+    pub fn name(self) -> &'static str {
+        self.version().rsplit_once('.').unwrap_or_default().0
+    }
+
+    /// The major and minor version as numbers.
+    pub fn numbers(self) -> (u64, u64) {
+        major_minor(self.version()).unwrap_or_default()
+    }
+
+    /// The line of a version or tag: `3.7`, `v3.7.4` or `3.7.0-0`. `None` for any other line.
+    pub fn of(version: &str) -> Option<Self> {
+        let numbers = major_minor(version.strip_prefix('v').unwrap_or(version))?;
+        Self::ALL.into_iter().find(|line| line.numbers() == numbers)
+    }
+
+    /// The line that a lab installed on this node; 3.5 anywhere else.
+    pub fn installed() -> Self {
+        let text = std::fs::read_to_string(NODE_FILE).unwrap_or_default();
+        Self::of(text.trim()).unwrap_or_default()
+    }
+
+    /// The line of this process; 3.5 until [`select`] is called.
+    pub fn current() -> Self {
+        CURRENT.get().copied().unwrap_or_default()
+    }
+}
+
+/// Decides the line of this process. A program calls it first thing.
+///
+/// # Errors
+/// [`VARIABLE`] names no known line.
+pub fn select() -> Result<(), String> {
+    let line = match std::env::var_os(VARIABLE).filter(|value| !value.is_empty()) {
+        None => Line::installed(),
+        Some(value) => value.to_str().and_then(Line::of).ok_or_else(|| {
+            let known = Line::ALL.map(Line::name).join(", ");
+            format!("{VARIABLE} is {value:?}; expected one of {known}")
+        })?,
+    };
+    CURRENT.get_or_init(|| line);
+    Ok(())
+}
+
+/// Whether this process follows 3.6 or a later line.
+pub fn since_3_6() -> bool {
+    Line::current() >= Line::V3_6
+}
+
+/// Whether this process follows 3.7 or a later line.
+pub fn since_3_7() -> bool {
+    Line::current() >= Line::V3_7
+}
+
+/// The version that this process reports, such as `3.5.16`.
+pub fn version() -> &'static str {
+    Line::current().version()
+}
+
+/// The first two numbers of a version; `None` if it doesn't start with two.
+pub fn major_minor(version: &str) -> Option<(u64, u64)> {
+    let mut parts = version.split('.');
+    Some((parts.next()?.parse().ok()?, parts.next()?.parse().ok()?))
+}

@@ -1,0 +1,223 @@
+//! Checks whether one set of RBAC rules covers another, and lists the missing permissions.
+//!
+//! Source: component-helpers `auth/rbac/validation`, `pkg/registry/rbac/validation` (1.37).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::object::list;
+use go::quote;
+use serde_json::{Value, json};
+
+use super::{has, path_matches};
+
+/// What one verb of a rule is allowed on.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Target {
+    /// Resources of a group; all of them, or the one of that name.
+    Objects {
+        group: String,
+        resource: String,
+        name: Option<String>,
+    },
+    /// A non-resource path.
+    Path(String),
+}
+
+/// The smallest part of a rule: one verb on one target.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Right {
+    verb: String,
+    target: Target,
+}
+
+fn words<'a>(rule: &'a Value, field: &str) -> impl Iterator<Item = &'a str> + Clone {
+    list(rule, field).iter().filter_map(Value::as_str)
+}
+
+/// Splits a rule into individual permissions.
+fn rights(rule: &Value) -> Vec<Right> {
+    let names: Vec<Option<String>> = match words(rule, "resourceNames").count() {
+        0 => vec![None],
+        _ => words(rule, "resourceNames")
+            .map(|name| Some(name.to_owned()))
+            .collect(),
+    };
+    let mut targets = Vec::new();
+    for group in words(rule, "apiGroups") {
+        for resource in words(rule, "resources") {
+            targets.push((group, resource));
+        }
+    }
+    let mut found = Vec::new();
+    for (group, resource) in targets {
+        for verb in words(rule, "verbs") {
+            found.extend(names.iter().map(|name| Right {
+                verb: verb.to_owned(),
+                target: Target::Objects {
+                    group: group.to_owned(),
+                    resource: resource.to_owned(),
+                    name: name.clone(),
+                },
+            }));
+        }
+    }
+    for path in words(rule, "nonResourceURLs") {
+        found.extend(words(rule, "verbs").map(|verb| Right {
+            verb: verb.to_owned(),
+            target: Target::Path(path.to_owned()),
+        }));
+    }
+    found
+}
+
+impl Right {
+    /// Whether a rule includes it.
+    fn within(&self, rule: &Value) -> bool {
+        let names = list(rule, "resourceNames");
+        has(rule, "verbs", &self.verb)
+            && match &self.target {
+                Target::Path(path) => names.is_empty() && path_matches(rule, path),
+                Target::Objects {
+                    group,
+                    resource,
+                    name,
+                } => {
+                    let of_any = resource
+                        .split_once('/')
+                        .is_some_and(|(_, sub)| has(rule, "resources", &format!("*/{sub}")));
+                    let named = name
+                        .as_ref()
+                        .is_some_and(|name| names.iter().any(|n| n == name.as_str()));
+                    has(rule, "apiGroups", group)
+                        && (has(rule, "resources", resource) || of_any)
+                        && (names.is_empty() || named)
+                }
+            }
+    }
+
+    /// The rule that allows just this.
+    pub fn to_rule(&self) -> Value {
+        let mut rule = match &self.target {
+            Target::Path(path) => json!({"nonResourceURLs": [path]}),
+            Target::Objects {
+                group,
+                resource,
+                name,
+            } => {
+                let mut rule = json!({"apiGroups": [group], "resources": [resource]});
+                if let Some(name) = name {
+                    rule["resourceNames"] = json!([name]);
+                }
+                rule
+            }
+        };
+        rule["verbs"] = json!([self.verb]);
+        rule
+    }
+}
+
+/// What the rules `wanted` allow and the rules `held` do not; empty if all is covered.
+pub fn missing(held: &[Value], wanted: &[Value]) -> Vec<Right> {
+    let mut rights: Vec<Right> = wanted.iter().flat_map(rights).collect();
+    rights.retain(|right| !held.iter().any(|rule| right.within(rule)));
+    rights
+}
+
+/// Formats permissions for the error message: one line per target, sorted.
+pub fn describe(rights: &[Right]) -> String {
+    let quoted = |words: &[&str]| {
+        let words: Vec<String> = words.iter().map(quote).collect();
+        format!("[{}]", words.join(" "))
+    };
+    let mut objects: BTreeMap<&Target, Vec<&str>> = BTreeMap::new();
+    let mut lines = BTreeSet::new();
+    for right in rights {
+        match &right.target {
+            // Only resource permissions are merged.
+            Target::Path(path) => {
+                let (path, verb) = (quoted(&[path]), quoted(&[&right.verb]));
+                lines.insert(format!("{{NonResourceURLs:{path}, Verbs:{verb}}}"));
+            }
+            target => objects.entry(target).or_default().push(&right.verb),
+        }
+    }
+    for (target, verbs) in objects {
+        let Target::Objects {
+            group,
+            resource,
+            name,
+        } = target
+        else {
+            continue;
+        };
+        let name = name.as_ref().map_or(String::new(), |name| {
+            format!(", ResourceNames:{}", quoted(&[name]))
+        });
+        lines.insert(format!(
+            "{{APIGroups:{}, Resources:{}{name}, Verbs:{}}}",
+            quoted(&[group]),
+            quoted(&[resource]),
+            quoted(&verbs)
+        ));
+    }
+    lines.into_iter().collect::<Vec<_>>().join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn rule(groups: &[&str], resources: &[&str], verbs: &[&str]) -> Value {
+        json!({"apiGroups": groups, "resources": resources, "verbs": verbs})
+    }
+
+    #[test]
+    fn what_is_not_held_is_told() {
+        let pods = rule(&[""], &["pods"], &["get", "list"]);
+        let all = rule(&["*"], &["*"], &["*"]);
+        let paths = json!({"nonResourceURLs": ["*"], "verbs": ["*"]});
+        let health = json!({"nonResourceURLs": ["/healthz/*"], "verbs": ["get"]});
+        let ping = json!({"nonResourceURLs": ["/healthz/ping"], "verbs": ["get"]});
+        let mut one = rule(&[""], &["pods"], &["get"]);
+        one["resourceNames"] = json!(["a"]);
+        for (held, wanted, expected) in [
+            (vec![&pods], vec![&pods], ""),
+            (vec![&all], vec![&pods, &one], ""),
+            (vec![&pods], vec![&one], ""),
+            (
+                vec![&one],
+                vec![&pods],
+                r#"{APIGroups:[""], Resources:["pods"], Verbs:["get" "list"]}"#,
+            ),
+            (
+                vec![],
+                vec![&one],
+                r#"{APIGroups:[""], Resources:["pods"], ResourceNames:["a"], Verbs:["get"]}"#,
+            ),
+            (
+                vec![&pods],
+                vec![&paths, &all],
+                "{APIGroups:[\"*\"], Resources:[\"*\"], Verbs:[\"*\"]}\n{NonResourceURLs:[\"*\"], Verbs:[\"*\"]}",
+            ),
+            (vec![&health], vec![&ping], ""),
+            (
+                vec![&ping],
+                vec![&health],
+                r#"{NonResourceURLs:["/healthz/*"], Verbs:["get"]}"#,
+            ),
+        ] {
+            let held: Vec<Value> = held.into_iter().cloned().collect();
+            let wanted: Vec<Value> = wanted.into_iter().cloned().collect();
+            assert_eq!(describe(&missing(&held, &wanted)), expected, "{held:?}");
+        }
+    }
+
+    #[test]
+    fn subresources_of_any_kind_cover_those_of_one() {
+        let held = [rule(&["apps"], &["*/scale"], &["*"])];
+        let scale = [rule(&["apps"], &["deployments/scale"], &["update"])];
+        let whole = [rule(&["apps"], &["deployments"], &["update"])];
+        assert!(missing(&held, &scale).is_empty());
+        assert_eq!(missing(&held, &whole)[0].to_rule(), whole[0]);
+    }
+}

@@ -1,0 +1,98 @@
+//! The steps of a write that follow defaulting: the kind's strategy, validation and warnings.
+
+use serde_json::{Value, json};
+
+use super::Resource;
+use crate::object::{self, copy, remove, set};
+use crate::strategy::{Write, content, inherit, keep_metadata, next_generation};
+use crate::validate::{FieldError, check, metadata};
+
+impl Resource {
+    /// Sets what the server owns and undoes what the request may not change. Call it after mutating
+    /// admission and before validation. `old` is `None` on creation, when `new` must already have
+    /// its name and UID; `subresource` is empty for the object itself; `now` is an RFC 3339 time.
+    pub fn prepare(&self, new: &mut Value, old: Option<&Value>, subresource: &str, now: &str) {
+        match old {
+            Some(old) => self.keep_stored(new, old, subresource),
+            None if self.has_subresource("status") && !self.keeps_initial_status => {
+                remove(new, "status");
+            }
+            None => {}
+        }
+        self.apply_defaults(new);
+        (self.strategy)(
+            new,
+            &Write {
+                old,
+                subresource,
+                now,
+            },
+        );
+        match old {
+            _ if !self.has_generation => {}
+            None => set(new, "metadata.generation", json!(1)),
+            Some(old) if content(old).ne(content(new)) => next_generation(new, old),
+            Some(_) => {}
+        }
+    }
+
+    fn keep_stored(&self, new: &mut Value, old: &Value, subresource: &str) {
+        for path in [
+            "metadata.creationTimestamp",
+            "metadata.generation",
+            "metadata.namespace",
+        ] {
+            copy(old, new, path);
+        }
+        if object::deleting(old) {
+            copy(old, new, "metadata.deletionTimestamp");
+        }
+        inherit(old, new, "metadata.uid");
+        inherit(old, new, "metadata.deletionGracePeriodSeconds");
+        if matches!(subresource, "status" | "approval") {
+            let fields = content(old).chain(content(new));
+            for field in fields.map(|(field, _)| field.clone()).collect::<Vec<_>>() {
+                copy(old, new, &field);
+            }
+            if !self.is_builtin() {
+                keep_metadata(old, new);
+            }
+        } else if self.has_subresource("status") {
+            copy(old, new, "status");
+        }
+    }
+
+    /// Lists what is wrong with an object that went through [`Resource::prepare`]. `old` is `None` on
+    /// creation, and `subresource` is empty for the object itself.
+    pub fn validate(
+        &self,
+        object: &Value,
+        old: Option<&Value>,
+        subresource: &str,
+    ) -> Vec<FieldError> {
+        let validation = &self.validation;
+        check(object, old, &|object| {
+            metadata(validation, object);
+            match validation
+                .subresources
+                .iter()
+                .find(|(name, _)| *name == subresource)
+            {
+                Some((_, rules)) => rules(object),
+                None if subresource == "status" => {}
+                None => (validation.rules)(object),
+            }
+        })
+    }
+
+    /// The texts of the `Warning` headers for writing a valid object.
+    pub fn warnings(&self, object: &Value, old: Option<&Value>, subresource: &str) -> Vec<String> {
+        if !subresource.is_empty() {
+            return Vec::new();
+        }
+        check(object, old, &self.validation.warnings)
+            .into_iter()
+            .map(|warning| warning.message)
+            .collect()
+    }
+}

@@ -1,0 +1,95 @@
+//! What the struct tags of Kubernetes' Go types say and the OpenAPI schemas don't: field order,
+//! protobuf numbers, and when a field is left out of JSON.
+
+use std::collections::HashMap;
+use std::sync::LazyLock;
+
+/// One field of a Go struct.
+pub(crate) struct Tag {
+    /// Its name in JSON.
+    pub(crate) name: &'static str,
+    /// Its protobuf field number.
+    pub(crate) number: u64,
+    /// Whether zero and unset are different values.
+    pub(crate) pointer: bool,
+    pub(crate) omit_empty: bool,
+    pub(crate) omit_zero: bool,
+    /// The struct that is embedded here; JSON inlines its fields.
+    pub(crate) inline: Option<&'static str>,
+}
+
+fn parse(word: &'static str) -> Option<Tag> {
+    let (name, rest) = word.split_once('=')?;
+    let mut parts = rest.split(':');
+    Some(Tag {
+        name,
+        number: parts
+            .next()?
+            .trim_end_matches(['*', '!', '?'])
+            .parse()
+            .ok()?,
+        pointer: rest.contains('*'),
+        omit_empty: !rest.contains('!'),
+        omit_zero: rest.contains('?'),
+        inline: parts.next(),
+    })
+}
+
+/// The fields of a definition such as `io.k8s.api.core.v1.Pod` or `core.v1.Pod`, in Go's order;
+/// empty if it isn't built in.
+pub(crate) fn of(definition: &str) -> &'static [Tag] {
+    static STRUCTS: LazyLock<HashMap<&str, Vec<Tag>>> = LazyLock::new(|| {
+        let lines = include_str!("protobuf/fields.txt").lines();
+        lines
+            .filter_map(|line| line.split_once(' '))
+            .map(|(name, fields)| (name, fields.split(' ').filter_map(parse).collect()))
+            .collect()
+    });
+    let name = definition
+        .trim_start_matches("io.k8s.api.")
+        .trim_start_matches("io.k8s.apimachinery.pkg.apis.");
+    STRUCTS.get(name).map_or(&[], Vec::as_slice)
+}
+
+/// A field's position in a definition, from 1. The second number is its position within an
+/// embedded struct.
+pub(crate) fn place(definition: &str, field: &str) -> Option<(u64, u64)> {
+    (1..).zip(of(definition)).find_map(|(index, tag)| {
+        if tag.name == field {
+            return Some((index, 0));
+        }
+        Some((index, place(tag.inline?, field)?.0))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::resources::Registry;
+    use crate::schema::Type;
+
+    fn check(kind: &Type) {
+        match kind {
+            Type::List(item) | Type::Map(item) => check(item),
+            // Only disabled fields have alpha types.
+            Type::Struct(shape) if !shape.name.contains("alpha") => {
+                for (field, kind) in &shape.fields {
+                    let known = super::place(&shape.name, field).is_some();
+                    assert!(
+                        known || field == "kind" || field == "apiVersion",
+                        "{}.{field}",
+                        shape.name
+                    );
+                    check(kind);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    #[test]
+    fn every_field_of_every_kind_has_a_tag() {
+        for resource in Registry::builtin().iter() {
+            check(&Type::Struct(resource.shape().expect("a schema")));
+        }
+    }
+}

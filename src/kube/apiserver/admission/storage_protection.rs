@@ -1,0 +1,20 @@
+//! StorageObjectInUseProtection: adds a finalizer, which a controller removes once a deleted claim
+//! or volume is unused.
+
+use serde_json::{Value, json};
+
+use super::{Request, Verdict, add};
+
+pub async fn mutate(request: &Request<'_>, object: &mut Value) -> Verdict {
+    let kind = if request.resource.namespaced {
+        "pvc"
+    } else {
+        "pv"
+    };
+    add(
+        object,
+        "metadata.finalizers",
+        json!(format!("kubernetes.io/{kind}-protection")),
+    );
+    Ok(())
+}

@@ -1,0 +1,176 @@
+//! The Node mode: a kubelet may read only what its own Pods need. The NodeRestriction admission
+//! plugin limits what it may write.
+//!
+//! Source: `plugin/pkg/auth/authorizer/node` (1.37). That keeps a graph up to date; with a few
+//! hundred Pods, walking the caches on demand is fast enough.
+
+use std::sync::LazyLock;
+
+use kube_api::object::{self, map, text};
+use kube_api::resources::{PERSISTENT_VOLUMES, PODS, VOLUME_ATTACHMENTS};
+use kube_api::selector::FieldSelector;
+use serde_json::Value;
+
+use super::{Attributes, Decision, policy, rbac};
+use crate::caches::Caches;
+use crate::references;
+use crate::user::User;
+
+/// What every node may do. Edits to the stored role have no effect here.
+static ROLE: LazyLock<Value> = LazyLock::new(|| policy::cluster_role("system:node"));
+
+pub async fn authorize(caches: &Caches, user: &User, wanted: &Attributes) -> Decision {
+    let node = match user.node() {
+        None => return Decision::default(),
+        Some("") => return Decision::no_opinion(format!("unknown node for user {:?}", user.name)),
+        Some(node) => node,
+    };
+    match by_rule(node, wanted) {
+        Some(decision) => decision,
+        None if wanted.name.is_empty() => Decision::no_opinion("No Object name found"),
+        None if related(caches, node, wanted).await => Decision::allow(),
+        None => Decision::no_opinion(format!(
+            "no relationship found between node '{node}' and this object"
+        )),
+    }
+}
+
+/// The decision; `None` if it depends on whether the object is related to the node.
+fn by_rule(node: &str, wanted: &Attributes) -> Option<Decision> {
+    let (verb, sub, name) = (
+        wanted.verb.as_str(),
+        wanted.subresource.as_str(),
+        wanted.name.as_str(),
+    );
+    let single = matches!(verb, "get" | "create" | "update" | "patch" | "delete");
+    let foreign = verb != "create" && name != node;
+    let reason = match (wanted.group.as_str(), wanted.resource.as_str()) {
+        ("", "secrets" | "configmaps") => match sub {
+            _ if !wanted.is_read() => "can only read resources of this type",
+            "" if wanted.namespace.is_empty() => "can only read namespaced object of this type",
+            "" => return None,
+            _ => "cannot read subresource",
+        },
+        ("", "persistentvolumeclaims") if sub == "status" => match verb {
+            "update" | "patch" => return None,
+            _ => "can only get/update/patch this type",
+        },
+        ("", "persistentvolumeclaims" | "persistentvolumes")
+        | ("storage.k8s.io", "volumeattachments") => match (verb, sub) {
+            ("get", "") => return None,
+            ("get", _) => "cannot get subresource",
+            _ => "can only get individual resources of this type",
+        },
+        ("", "serviceaccounts") => match (verb, sub) {
+            ("get", "") => return None,
+            _ if verb != "create" || name.is_empty() => {
+                "can only create tokens for individual service accounts"
+            }
+            (_, "token") => return None,
+            _ => "can only create token subresource of serviceaccount",
+        },
+        ("coordination.k8s.io", "leases") => match wanted.namespace.as_str() {
+            _ if !single => "can only get, create, update, patch, or delete a node lease",
+            "kube-node-lease" if !foreign => return Some(Decision::allow()),
+            "kube-node-lease" => {
+                "can only access node lease with the same name as the requesting node"
+            }
+            _ => "can only access leases in the \"kube-node-lease\" system namespace",
+        },
+        ("storage.k8s.io", "csinodes") => match sub {
+            "" if !single => "can only get, create, update, patch, or delete a CSINode",
+            "" if foreign => "can only access CSINode with the same name as the requesting node",
+            "" => return Some(Decision::allow()),
+            _ => "cannot authorize CSINode subresources",
+        },
+        ("", "nodes" | "pods") if sub.is_empty() && wanted.is_read() => {
+            return read_own(node, wanted);
+        }
+        _ if rbac::allows(&ROLE, wanted) => return Some(Decision::allow()),
+        _ => "",
+    };
+    Some(Decision::no_opinion(reason))
+}
+
+/// Like [`by_rule`], for reading Nodes and Pods.
+fn read_own(node: &str, wanted: &Attributes) -> Option<Decision> {
+    let selector = FieldSelector::parse(&wanted.field_selector);
+    let selected = selector.is_ok_and(|selector| selector.wanted("spec.nodeName") == Some(node));
+    Some(match (wanted.resource.as_str(), wanted.name.as_str()) {
+        ("nodes", name) if name == node => Decision::allow(),
+        ("nodes", "") => Decision::no_opinion(format!(
+            "node '{node}' cannot read all nodes, only its own Node object"
+        )),
+        ("nodes", name) => Decision::no_opinion(format!(
+            "node '{node}' cannot read '{name}', only its own Node object"
+        )),
+        _ if wanted.verb == "get" => return None,
+        _ if selected => Decision::allow(),
+        (_, "") => {
+            Decision::no_opinion("can only list/watch pods with spec.nodeName field selector")
+        }
+        _ => return None,
+    })
+}
+
+/// Whether the object can be reached from the node: through its Pods, their claims and volumes.
+async fn related(caches: &Caches, node: &str, wanted: &Attributes) -> bool {
+    let (resource, name) = (wanted.resource.as_str(), wanted.name.as_str());
+    if let Some(kind) = [&PODS, &VOLUME_ATTACHMENTS]
+        .into_iter()
+        .find(|kind| kind.plural == resource)
+    {
+        let found = caches.find(kind, &wanted.namespace, name).await;
+        return found.is_some_and(|found| text(&found, "spec.nodeName") == node);
+    }
+    let mut pods = caches.list(&PODS, "").await.unwrap_or_default();
+    // A node creates mirror Pods itself, so their references grant nothing.
+    pods.retain(|pod| text(pod, "spec.nodeName") == node && !references::is_mirror(pod));
+    let claimed = |namespace: &str, claim: &str| {
+        pods.iter().any(|pod| {
+            object::namespace(pod) == namespace
+                && references::claims(pod).iter().any(|own| own == claim)
+        })
+    };
+    let mut local = pods
+        .iter()
+        .filter(|pod| object::namespace(pod) == wanted.namespace);
+    match resource {
+        "configmaps" => return local.any(|pod| references::config_maps(pod).contains(&name)),
+        "serviceaccounts" => return local.any(|pod| text(pod, "spec.serviceAccountName") == name),
+        "persistentvolumeclaims" => return claimed(&wanted.namespace, name),
+        "secrets" if local.any(|pod| references::secrets(pod).contains(&name)) => return true,
+        _ => {}
+    }
+    let volumes = caches
+        .list(&PERSISTENT_VOLUMES, "")
+        .await
+        .unwrap_or_default();
+    volumes.iter().any(|volume| {
+        claimed(
+            text(volume, "spec.claimRef.namespace"),
+            text(volume, "spec.claimRef.name"),
+        ) && match resource {
+            "secrets" => mounts_with(volume, &wanted.namespace, name),
+            _ => object::name(volume) == name,
+        }
+    })
+}
+
+/// Whether a kubelet needs this Secret to mount the PersistentVolume.
+fn mounts_with(volume: &Value, namespace: &str, name: &str) -> bool {
+    let fields = [
+        "secretRef",
+        "nodePublishSecretRef",
+        "nodeStageSecretRef",
+        "nodeExpandSecretRef",
+    ];
+    let default = text(volume, "spec.claimRef.namespace");
+    map(volume, "spec")
+        .into_iter()
+        .flatten()
+        .flat_map(|(_, source)| fields.map(|field| &source[field]))
+        .any(|secret| {
+            secret["name"] == name && secret["namespace"].as_str().unwrap_or(default) == namespace
+        })
+}

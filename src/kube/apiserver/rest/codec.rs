@@ -1,0 +1,275 @@
+//! Reads request bodies: media types, kinds, `fieldValidation` and limits.
+
+use go::json::{MAX_DEPTH, type_name};
+use kube_api::object::{self, text};
+use kube_api::resources::{Registry, Resource};
+use serde_json::{Value, json};
+
+use super::Context;
+use crate::request::MEDIA_TYPES;
+use crate::status::Failure;
+
+/// The maximum size of a request body, as in Kubernetes.
+pub const MAX_BODY_BYTES: usize = 3 << 20;
+/// Kubernetes has neither of these limits, and lets a single body take gigabytes of memory.
+const MAX_VALUES: usize = 100_000;
+const MAX_LIST_ITEMS: usize = 10_000;
+/// How many unknown and duplicate fields are reported.
+pub const MAX_COMPLAINTS: usize = 100;
+
+/// A parsed body.
+pub struct Document {
+    pub value: Value,
+    /// What strict decoding objects to.
+    pub complaints: Vec<String>,
+}
+
+impl Document {
+    /// Parses JSON. It complains of duplicate fields and of the paths in `unknown`, in order.
+    pub fn json(bytes: &[u8], unknown: &[String]) -> Result<Document, String> {
+        let mut complaints = Vec::new();
+        let value = go::json::parse(bytes, MAX_VALUES, &mut |path, duplicate| {
+            if complaints.len() < MAX_COMPLAINTS && (duplicate || unknown.iter().any(|p| p == path))
+            {
+                complaints.push(complaint(
+                    if duplicate { "duplicate" } else { "unknown" },
+                    path,
+                ));
+            }
+        })?;
+        Ok(Document { value, complaints })
+    }
+
+    pub fn yaml(bytes: &[u8]) -> Result<Document, String> {
+        let parsed = go::yaml::parse_strict(&String::from_utf8_lossy(bytes), MAX_VALUES);
+        let (value, mut duplicates) = parsed.map_err(|error| error.to_string())?;
+        duplicates.truncate(MAX_COMPLAINTS);
+        let all =
+            (!duplicates.is_empty()).then(|| YAML_ERRORS.to_owned() + &duplicates.join("\n  "));
+        Ok(Document {
+            value,
+            complaints: Vec::from_iter(all),
+        })
+    }
+}
+
+const YAML_ERRORS: &str = "yaml: unmarshal errors:\n  ";
+
+/// E.g. `unknown field "spec.foo"`.
+pub fn complaint(what: &str, path: &str) -> String {
+    format!("{what} field {}", go::quote(&format!("{path:.1024}")))
+}
+
+/// Refuses values that would take too long to process, or couldn't be read back from etcd.
+pub fn check_size(value: &Value) -> Result<(), Failure> {
+    fn list_items(value: &Value) -> usize {
+        match value {
+            Value::Array(items) => items.len() + items.iter().map(list_items).sum::<usize>(),
+            Value::Object(fields) => fields.values().map(list_items).sum(),
+            _ => 0,
+        }
+    }
+    if go::json::depth(value) > MAX_DEPTH {
+        return Err(Failure::too_large(&format!(
+            "limit is {MAX_DEPTH} levels of nesting"
+        )));
+    }
+    if list_items(value) > MAX_LIST_ITEMS {
+        return Err(Failure::too_large(&format!(
+            "limit is {MAX_LIST_ITEMS} list items"
+        )));
+    }
+    Ok(())
+}
+
+/// Parses a body by its media type. `broken` turns a syntax error into the response.
+fn read(
+    context: &Context,
+    bytes: &[u8],
+    broken: &dyn Fn(String) -> Failure,
+) -> Result<Document, Failure> {
+    let no_kind = |why| {
+        broken(format!(
+            "couldn't get version/kind; json parse error: {why}"
+        ))
+    };
+    let mut document = match context.content_type.to_ascii_lowercase().as_str() {
+        "" | "application/json" => Document::json(bytes, &[]).map_err(no_kind)?,
+        "application/yaml" => Document::yaml(bytes).map_err(broken)?,
+        "application/vnd.kubernetes.protobuf" => Document {
+            value: kube_api::protobuf::decode(bytes, MAX_VALUES)
+                .map_err(|error| broken(error.to_string()))?,
+            complaints: Vec::new(),
+        },
+        _ => {
+            return Err(Failure::unsupported_media(
+                415,
+                "UnsupportedMediaType",
+                MEDIA_TYPES,
+            ));
+        }
+    };
+    check_size(&document.value)?;
+    match &mut document.value {
+        Value::Object(_) => {}
+        null @ Value::Null => *null = json!({}),
+        other => {
+            let target = r#"struct { APIVersion string "json:\"apiVersion,omitempty\""; Kind string "json:\"kind,omitempty\"" }"#;
+            return Err(no_kind(cannot_unmarshal(other, "value", target)));
+        }
+    }
+    for field in ["apiVersion", "kind"] {
+        let value = &document.value[field];
+        if !value.is_null() && !value.is_string() {
+            return Err(no_kind(cannot_unmarshal(
+                value,
+                &format!("struct field .{field}"),
+                "string",
+            )));
+        }
+    }
+    match text(&document.value, "apiVersion") {
+        version if version.matches('/').count() > 1 => {
+            Err(broken(format!("unexpected GroupVersion string: {version}")))
+        }
+        _ => Ok(document),
+    }
+}
+
+pub fn cannot_unmarshal(value: &Value, place: &str, go_type: &str) -> String {
+    format!(
+        "json: cannot unmarshal {} into Go {place} of type {go_type}",
+        type_name(value)
+    )
+}
+
+/// Parses a body into a JSON object, without a schema.
+pub fn parse(context: &Context, bytes: &[u8]) -> Result<Value, Failure> {
+    Ok(read(context, bytes, &Failure::bad_request)?.value)
+}
+
+/// Parses and decodes a body of the resource's kind and version.
+pub fn object(context: &Context, resource: &Resource, bytes: &[u8]) -> Result<Value, Failure> {
+    let wanted = &resource.kind;
+    let Document {
+        mut value,
+        mut complaints,
+    } = read(context, bytes, &|why| {
+        let start = summary(bytes);
+        Failure::bad_request(format!(
+            "the object provided is unrecognized (must be of type {wanted}): {why} ({start})"
+        ))
+    })?;
+    let (given, kind) = type_of(resource, &value);
+    let refuse = |why| {
+        let version = given.rsplit('/').next().unwrap_or_default();
+        Failure::bad_request(format!(
+            "{kind} in version \"{version}\" cannot be handled as a {wanted}: {why}"
+        ))
+    };
+    check_kind(resource, &value).map_err(refuse)?;
+    if given != resource.api_version() {
+        return Err(Failure::bad_request(format!(
+            "the API version in the data ({given}) does not match the expected API version ({})",
+            resource.api_version()
+        )));
+    }
+    let unknown = decode(resource, &mut value).map_err(refuse)?;
+    if !unknown.is_empty() {
+        match Document::json(bytes, &unknown) {
+            Ok(in_order) => complaints = in_order.complaints,
+            Err(_) => complaints.extend(unknown.iter().map(|path| complaint("unknown", path))),
+        }
+    }
+    report(context, &complaints).map_err(refuse)?;
+    Ok(value)
+}
+
+/// Decodes a JSON object in place, and returns the paths of its first unknown fields.
+pub fn decode(resource: &Resource, value: &mut Value) -> Result<Vec<String>, String> {
+    // Both forms clear the record, but decoding drops empty lists.
+    if *object::at(value, "metadata.managedFields") == json!([]) {
+        object::set(value, "metadata.managedFields", json!([{}]));
+    }
+    let mut unknown = resource.decode(value).map_err(|error| error.0)?;
+    unknown.truncate(MAX_COMPLAINTS);
+    object::set(value, "apiVersion", resource.api_version().into());
+    object::set(value, "kind", resource.kind.as_str().into());
+    Ok(unknown)
+}
+
+/// Turns complaints into warnings or an error, depending on `fieldValidation`.
+pub fn report(context: &Context, complaints: &[String]) -> Result<(), String> {
+    match context.query.get("fieldValidation").unwrap_or("Warn") {
+        "Strict" if !complaints.is_empty() => {
+            return Err(format!("strict decoding error: {}", complaints.join(", ")));
+        }
+        "Warn" => {
+            for line in complaints
+                .iter()
+                .flat_map(|all| all.trim_start_matches(YAML_ERRORS).lines())
+            {
+                context.notes.warn(line.trim().to_owned());
+            }
+        }
+        _ => {}
+    }
+    Ok(())
+}
+
+/// An object's `apiVersion` and `kind`, which default to the resource's.
+fn type_of(resource: &Resource, value: &Value) -> (String, String) {
+    let or = |field, default| match text(value, field) {
+        "" => default,
+        given => given.to_owned(),
+    };
+    (
+        or("apiVersion", resource.api_version()),
+        or("kind", resource.kind.clone()),
+    )
+}
+
+/// Fails unless an object is of the resource's kind, in some version.
+pub fn check_kind(resource: &Resource, value: &Value) -> Result<(), String> {
+    let (version, kind) = type_of(resource, value);
+    let own_version = version == resource.api_version() || !resource.is_builtin();
+    match Registry::builtin().by_kind(&version, &kind) {
+        known if kind == resource.kind && (own_version || known.is_some()) => Ok(()),
+        None => Err(not_registered(&version, &kind)),
+        Some(other) => {
+            other.decode(&mut value.clone()).map_err(|error| error.0)?;
+            Err(format!(
+                "converting ({}.{kind}) to ({}): unknown conversion",
+                other.version,
+                internal_type(resource)
+            ))
+        }
+    }
+}
+
+/// The name of a kind's Go type inside Kubernetes, such as `core.Pod`.
+pub fn internal_type(resource: &Resource) -> String {
+    let package = resource
+        .group
+        .split('.')
+        .next()
+        .filter(|name| !name.is_empty());
+    format!("{}.{}", package.unwrap_or("core"), resource.kind)
+}
+
+pub fn not_registered(version: &str, kind: &str) -> String {
+    format!(
+        "no kind \"{kind}\" is registered for version \"{version}\" in scheme \"pkg/runtime/scheme.go:111\""
+    )
+}
+
+/// The start of a body, for error messages.
+fn summary(bytes: &[u8]) -> String {
+    let (start, rest) = bytes.split_at(bytes.len().min(30));
+    let shown: String = match start {
+        [] => "<empty>".into(),
+        [b'{', ..] => String::from_utf8_lossy(start).into(),
+        _ => start.iter().map(|byte| format!("{byte:02x}")).collect(),
+    };
+    shown + if rest.is_empty() { "" } else { " ..." }
+}

@@ -1,0 +1,109 @@
+//! Objects and lists in the form that the client accepts: whole, as tables, or only their metadata.
+
+use std::sync::Arc;
+
+use kube_api::resources::Resource;
+use serde_json::{Value, json};
+
+use super::{Answer, Context, formatted, view};
+use crate::request::Shape;
+use crate::status::Failure;
+
+impl Context {
+    /// Responds with a stored object.
+    pub fn object(&self, resource: &Resource, code: u16, object: &Value) -> Answer {
+        Ok(formatted(
+            code,
+            &self.present(resource, object)?,
+            self.accept.yaml,
+        ))
+    }
+
+    /// A stored object in the negotiated shape.
+    pub fn present(&self, resource: &Resource, object: &Value) -> Result<Value, Failure> {
+        let shown = view::show(self, resource, object);
+        match &self.accept.shape {
+            Shape::Plain => Ok(shown),
+            Shape::Metadata(version) => Ok(partial(version, &shown)),
+            Shape::MetadataList(_) => Err(mismatch("List", "is not a list", resource, "")),
+            Shape::Table(version) => {
+                self.table(view::kind(self, resource), version, &[shown], None)
+            }
+        }
+    }
+
+    /// Responds with a list of stored objects.
+    pub fn list(&self, resource: &Resource, items: &[Arc<Value>], metadata: Value) -> Answer {
+        let shown = items.iter().map(|object| resource.to_served(object));
+        let list = |api_version: String, kind: &str, items: Value| {
+            let mut list = json!({"kind": format!("{kind}List"), "apiVersion": api_version, "metadata": metadata});
+            list["items"] = items;
+            list
+        };
+        let untyped = |mut item: Value| {
+            if let Some(fields) = item.as_object_mut() {
+                fields.remove("kind");
+                fields.remove("apiVersion");
+            }
+            item
+        };
+        let value = match &self.accept.shape {
+            Shape::Plain => list(
+                resource.api_version(),
+                &resource.kind,
+                shown.map(untyped).collect(),
+            ),
+            Shape::Metadata(_) => return Err(mismatch("", "is a list", resource, "List")),
+            Shape::MetadataList(version) => {
+                let items = items.iter().map(|item| partial(version, item)).collect();
+                list(
+                    format!("meta.k8s.io/{version}"),
+                    "PartialObjectMetadata",
+                    items,
+                )
+            }
+            Shape::Table(version) => {
+                self.table(resource, version, &Vec::from_iter(shown), Some(metadata))?
+            }
+        };
+        Ok(formatted(200, &value, self.accept.yaml))
+    }
+
+    fn table(
+        &self,
+        kind: &Resource,
+        version: &str,
+        objects: &[Value],
+        list: Option<Value>,
+    ) -> Result<Value, Failure> {
+        let include = self.query.get("includeObject").unwrap_or("Metadata");
+        if !matches!(include, "Metadata" | "Object" | "None") {
+            return Err(Failure::bad_request(format!(
+                "Unable to convert to Table as requested: includeObject: Invalid value: {}: must be 'Metadata', 'Object', 'None', or empty",
+                go::quote(include)
+            )));
+        }
+        Ok(kube_api::table::table(
+            &kind.printer,
+            objects,
+            list,
+            include,
+            version,
+            component::now(),
+        ))
+    }
+}
+
+fn partial(version: &str, object: &Value) -> Value {
+    json!({"kind": "PartialObjectMetadata", "apiVersion": format!("meta.k8s.io/{version}"),
+        "metadata": object["metadata"]})
+}
+
+/// `wanted` and `found` are `List` or empty.
+fn mismatch(wanted: &str, why: &str, resource: &Resource, found: &str) -> Failure {
+    let go_type = super::codec::internal_type(resource);
+    let message = format!(
+        "you requested PartialObjectMetadata{wanted}, but the requested object {why} (*{go_type}{found})"
+    );
+    Failure::new(406, "NotAcceptable", message)
+}

@@ -1,0 +1,266 @@
+//! Finds the handler of an authorized request.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use http::{Method, Request, Response};
+use http_body_util::BodyExt;
+use kube_api::resources::{self, Resource};
+use net::http::Incoming;
+use serde_json::json;
+
+use super::codec::{self, MAX_BODY_BYTES};
+use super::{
+    Answer, Body, Context, components, create, delete, discovery, health, list, metrics, openapi,
+    options, patch, proxy, reviews, subresources, text, update, watch,
+};
+use crate::request::{MEDIA_TYPES, Query, RequestInfo};
+use crate::status::Failure;
+
+/// Clients can only shorten this, with `timeout`.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Handles a request within its timeout.
+pub async fn route(context: &Context, request: Request<Incoming>) -> Answer {
+    let work = Box::pin(async {
+        if context.info.is_resource {
+            dispatch(context, request).await
+        } else {
+            plain_path(context, &request.into_parts().0).await
+        }
+    });
+    if is_stream(&context.info) {
+        return work.await;
+    }
+    let nanos = context
+        .query
+        .get("timeout")
+        .map_or(Ok(0), go::parse_duration);
+    let timeout = match nanos {
+        Ok(nanos @ 1..) => Duration::from_nanos(nanos.cast_unsigned()).min(REQUEST_TIMEOUT),
+        Ok(_) => REQUEST_TIMEOUT,
+        Err(why) => {
+            return Err(Failure::bad_request(format!(
+                "invalid timeout specified in the request URL - {why}"
+            )));
+        }
+    };
+    tokio::time::timeout(timeout, work)
+        .await
+        .unwrap_or_else(|_| {
+            let message = "Timeout: request did not complete within the allotted timeout";
+            Err(Failure::new(504, "Timeout", message).with_details(json!({})))
+        })
+}
+
+/// The error for an `Accept` header that a resource can't satisfy.
+pub fn not_acceptable(accept: &str) -> Failure {
+    if MEDIA_TYPES.split(", ").any(|known| accept.contains(known)) {
+        return Failure::unsupported_media(406, "NotAcceptable", MEDIA_TYPES);
+    }
+    let message = format!("406: Not Acceptable\n\nAvailable representations: {MEDIA_TYPES}");
+    Failure::new(406, "NotAcceptable", message).with_details(json!({}))
+}
+
+fn is_stream(info: &RequestInfo) -> bool {
+    info.verb == "watch"
+        || matches!(
+            info.subresource.as_str(),
+            "attach" | "exec" | "log" | "portforward" | "proxy"
+        )
+}
+
+/// Whether the response should be indented: on request, and for curl, wget and browsers.
+pub fn wants_pretty(request: &Request<Incoming>) -> bool {
+    let query = Query::parse(request.uri().query().unwrap_or(""));
+    let agent = request
+        .headers()
+        .get("user-agent")
+        .map_or(&[][..], |value| value.as_bytes());
+    let pretty = match query.get("pretty") {
+        Some(text) => go::strconv::parse_bool(text.as_bytes()).unwrap_or(false),
+        None => ["curl", "Wget", "Mozilla"]
+            .iter()
+            .any(|name| agent.starts_with(name.as_bytes())),
+    };
+    pretty
+        && !is_stream(&RequestInfo::parse(
+            request.method(),
+            request.uri().path(),
+            &query,
+        ))
+}
+
+/// Indents a response if it is JSON.
+pub async fn indent(response: Response<Body>) -> Response<Body> {
+    let (head, body) = response.into_parts();
+    let bytes = body.collect().await.unwrap_or_default().to_bytes();
+    let body = match serde_json::from_slice(&bytes) {
+        Ok(value) => super::body(go::json::indented(&value, "  ")),
+        Err(_) => super::body(bytes),
+    };
+    Response::from_parts(head, body)
+}
+
+async fn plain_path(context: &Context, request: &http::request::Parts) -> Answer {
+    let (path, headers) = (&context.info.path, &request.headers);
+    match path.trim_matches('/').split('/').next() {
+        Some("healthz" | "livez" | "readyz") => health::health(context, path).await,
+        _ if !matches!(request.method, Method::GET | Method::HEAD) => {
+            Err(Failure::method_not_allowed())
+        }
+        Some("version") => Ok(health::version()),
+        Some("openapi") => openapi::openapi(&context.app.kinds.current(), headers, path),
+        Some("metrics") => Ok(text(200, metrics::metrics(context).await)),
+        _ => discovery::discover(context, headers, path).unwrap_or_else(|| unknown(context)),
+    }
+}
+
+/// Only the served groups answer an unknown path with a `Status`.
+fn unknown(context: &Context) -> Answer {
+    let parts: Vec<&str> = context.info.path.split('/').collect();
+    match parts.as_slice() {
+        ["", "api", ..] => Err(Failure::no_such_path()),
+        ["", "apis", group, ..]
+            if context
+                .app
+                .kinds
+                .current()
+                .iter()
+                .any(|kind| kind.group == *group) =>
+        {
+            Err(Failure::no_such_path())
+        }
+        _ => super::page_not_found(),
+    }
+}
+
+/// Checks that a resource has the request's path, and supports its verb there.
+fn check_path(info: &RequestInfo, resource: &Resource) -> Result<(), Failure> {
+    let by_name = !info.name.is_empty()
+        && !matches!(info.verb.as_str(), "list" | "watch" | "deletecollection");
+    let across_namespaces = resource.namespaced && info.namespace.is_empty();
+    let in_scope = if resource.namespaced {
+        !(across_namespaces && by_name)
+    } else {
+        info.namespace.is_empty()
+            || resource.is(&resources::NAMESPACES) && info.namespace == info.name
+    };
+    let subresource = resource
+        .subresources
+        .iter()
+        .find(|own| own.name == info.subresource);
+    let exists = match subresource {
+        Some(found) => info.rest.is_empty() || found.name == "proxy",
+        None => info.subresource.is_empty() && (!by_name || resource.supports("get")),
+    };
+    if !in_scope || !exists {
+        return Err(Failure::no_such_path());
+    }
+    let allowed = match (subresource, info.verb.as_str()) {
+        (Some(found), verb) => found.verbs.contains(&verb),
+        (None, "watch") if resource.supports("list") && !resource.supports("watch") => {
+            let message = format!(
+                "watch is not supported on resources of kind \"{}\"",
+                resource.qualified()
+            );
+            return Err(Failure::new(405, "MethodNotAllowed", message)
+                .with_details(json!({"kind": resource.plural})));
+        }
+        (None, "create" | "deletecollection") if by_name || across_namespaces => false,
+        (None, "update" | "patch") if !by_name => false,
+        (None, verb) => resource.supports(verb),
+    };
+    if !allowed {
+        return Err(Failure::method_not_allowed());
+    }
+    let problems = kube_api::names::path_segment(&info.name);
+    if by_name && !problems.is_empty() {
+        return Err(Failure::bad_request(format!(
+            "Name parameter invalid: {}: {}",
+            go::quote(&info.name),
+            problems.join(";")
+        )));
+    }
+    Ok(())
+}
+
+async fn dispatch(context: &Context, request: Request<Incoming>) -> Answer {
+    let (info, registry) = (&context.info, context.app.kinds.current());
+    let Some(resource) = registry.by_path(&info.group, &info.version, &info.resource) else {
+        return unknown(context);
+    };
+    if resource.is(&resources::COMPONENT_STATUSES) {
+        context
+            .notes
+            .warn("v1 ComponentStatus is deprecated in v1.19+".to_owned());
+    } else if resource.is(&resources::ENDPOINTS) {
+        let warning = "v1 Endpoints is deprecated in v1.33+; use discovery.k8s.io/v1 EndpointSlice";
+        context.notes.warn(warning.to_owned());
+    }
+    check_path(info, resource)?;
+    match info.subresource.as_str() {
+        "attach" | "exec" | "log" | "portforward" => {
+            super::admission::connect(context, resource).await?;
+            proxy::to_kubelet(context, resource, request).await
+        }
+        "proxy" => {
+            let message = format!(
+                "proxying to {} is not supported by this API server",
+                resource.plural
+            );
+            Err(Failure::new(501, "NotImplemented", message))
+        }
+        _ => {
+            let body = read_body(request).await?;
+            options::check(context)?;
+            handler(context, resource, &body).await
+        }
+    }
+}
+
+fn handler<'a>(
+    context: &'a Context,
+    resource: &'a Arc<Resource>,
+    body: &'a [u8],
+) -> net::BoxFuture<'a, Answer> {
+    match (
+        context.info.verb.as_str(),
+        context.info.subresource.as_str(),
+    ) {
+        _ if resource.is(&resources::COMPONENT_STATUSES) => {
+            Box::pin(components::statuses(context, resource))
+        }
+        _ if resource.is(&resources::BINDINGS) => Box::pin(bind(context, body)),
+        _ if !resource.stored() => Box::pin(reviews::review(context, resource, body)),
+        (_, "binding") => Box::pin(subresources::bind(context, resource, body)),
+        (_, "eviction") => Box::pin(subresources::evict(context, resource, body)),
+        (_, "token") => Box::pin(super::tokens::issue(context, resource, body)),
+        ("create", _) => Box::pin(create::create(context, resource, body)),
+        ("update", _) => Box::pin(update::update(context, resource, body)),
+        ("patch", _) => Box::pin(patch::patch(context, resource, body)),
+        ("delete", _) => Box::pin(delete::delete(context, resource, body)),
+        ("deletecollection", _) => Box::pin(delete::delete_collection(context, resource, body)),
+        ("list", _) => Box::pin(list::list(context, resource)),
+        ("watch", _) => Box::pin(watch::watch(context, resource)),
+        _ => Box::pin(list::get(context, resource)),
+    }
+}
+
+/// POST to `bindings`, the older form of `pods/NAME/binding`.
+async fn bind(context: &Context, body: &[u8]) -> Answer {
+    let mut inner = context.clone();
+    inner.info.name = kube_api::object::name(&codec::parse(context, body)?).to_owned();
+    inner.info.resource = "pods".to_owned();
+    inner.info.subresource = "binding".to_owned();
+    subresources::bind(&inner, &resources::PODS, body).await
+}
+
+async fn read_body(request: Request<Incoming>) -> Result<Bytes, Failure> {
+    let body = net::http::read(request.into_body(), MAX_BODY_BYTES).await;
+    body.map_err(|error| match error.kind {
+        net::ErrorKind::TooLarge => Failure::too_large(&format!("limit is {MAX_BODY_BYTES}")),
+        _ => Failure::bad_request(error.to_string()),
+    })
+}

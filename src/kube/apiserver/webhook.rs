@@ -1,0 +1,84 @@
+//! Calls to the webhooks of authentication, authorization and admission.
+
+use std::collections::HashMap;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use kube_client::{Client, Config};
+use parking_lot::Mutex;
+use serde_json::Value;
+
+/// The cache is emptied when it reaches this many answers.
+const MAX_CACHED: usize = 1024;
+/// Larger reviews aren't cached, because the client controls their size.
+const MAX_CACHED_BYTES: usize = 10_000;
+
+/// A server that answers reviews.
+pub struct Webhook {
+    client: Client,
+    path: String,
+    /// How long to cache positive and negative answers.
+    ttls: [Duration; 2],
+    answers: Mutex<HashMap<String, (Instant, Value)>>,
+}
+
+impl Webhook {
+    /// `ttls` is how long [`Webhook::review`] caches positive and negative answers.
+    pub fn new(mut config: Config, timeout: Duration, ttls: [Duration; 2]) -> Self {
+        let base = std::mem::take(&mut config.base_path);
+        let path = format!(
+            "/{}?timeout={}",
+            base.trim_start_matches('/'),
+            go::duration(timeout)
+        );
+        config.http2 = false;
+        config.timeout = Some(timeout);
+        Self {
+            client: Client::new(config),
+            path,
+            ttls,
+            answers: Mutex::default(),
+        }
+    }
+
+    /// Like [`Webhook::new`], for the current context of a kubeconfig.
+    pub fn from_kubeconfig(
+        path: &str,
+        timeout: Duration,
+        ttls: [Duration; 2],
+    ) -> Result<Self, String> {
+        std::fs::metadata(path).map_err(|e| format!("stat {path}: {}", go::errno(&e)))?;
+        let config = Config::from_kubeconfig(Path::new(path), "kube-apiserver")
+            .map_err(|e| e.to_string())?;
+        Ok(Self::new(config, timeout, ttls))
+    }
+
+    /// Sends an object and returns the response.
+    pub async fn post(&self, object: &Value) -> Result<Value, String> {
+        self.client
+            .post_path(&self.path, object)
+            .await
+            .map_err(|e| e.to_string())
+    }
+
+    /// The `status` of the answer to a review, possibly cached. `verdict` names the field that is
+    /// true in a positive answer.
+    pub async fn review(&self, review: &Value, verdict: &str) -> Result<Value, String> {
+        let key = review.to_string();
+        let ttl = |status: &Value| self.ttls[usize::from(status[verdict] != true)];
+        if let Some((since, status)) = self.answers.lock().get(&key)
+            && since.elapsed() < ttl(status)
+        {
+            return Ok(status.clone());
+        }
+        let status = self.post(review).await?["status"].clone();
+        let mut answers = self.answers.lock();
+        if answers.len() >= MAX_CACHED {
+            answers.clear();
+        }
+        if key.len() <= MAX_CACHED_BYTES {
+            answers.insert(key, (Instant::now(), status.clone()));
+        }
+        Ok(status)
+    }
+}

@@ -1,0 +1,147 @@
+//! Rejects Pods that don't fit this node, which can happen if they bypass the scheduler.
+//!
+//! Source: `pkg/kubelet/lifecycle/predicate.go` of Kubernetes 1.37.
+
+use std::time::Duration;
+
+use kube_api::pod_resources::{self, Amounts};
+use kube_api::quantity::Quantity;
+use kube_api::{object, placement, resources};
+use serde_json::{Value, json};
+
+use super::{Kubelet, path};
+use crate::{manifest::CONFIG_MIRROR, pods::Change, status::Push};
+
+/// A ReplicaSet replaces a rejected Pod at once and without end. This slows that loop down.
+const REPORT_DELAY: Duration = Duration::from_secs(1);
+
+/// The reason and the message of a rejection.
+type Rejection = (String, String);
+
+impl Kubelet {
+    /// Whether a Pod may start. If not, reports why.
+    pub(super) fn admit(&mut self, pod: &Value, is_static: bool) -> bool {
+        if self.rejected.contains(object::uid(pod)) {
+            return false;
+        }
+        // Static Pods are critical: other Pods can't keep them out.
+        let others: Vec<&Value> = (self.running.values())
+            .filter(|other| !other.stopping && (other.is_static || !is_static))
+            .filter(|other| !matches!(object::text(&other.status, "phase"), "Succeeded" | "Failed"))
+            .map(|other| &other.pod)
+            .collect();
+        let Err(rejection) = check(pod, is_static, &others) else {
+            return true;
+        };
+        self.reject(pod, is_static, rejection);
+        false
+    }
+
+    /// Rejects a new Pod whose node affinity doesn't match. The Node is read for this, because
+    /// its labels may have changed a moment ago.
+    pub(super) async fn check_affinity(&mut self, change: &Change) {
+        let Change::Applied(pod) = change else { return };
+        let uid = object::uid(pod);
+        if object::condition_true(pod, "PodScheduled")
+            || placement::affinity_matches(pod, &Value::Null)
+            || !object::annotation(pod, CONFIG_MIRROR).is_empty()
+            || self.running.contains_key(uid)
+            || self.rejected.contains(uid)
+        {
+            return;
+        }
+        let node = self
+            .client
+            .get_path(&resources::NODES.path("", &self.config.node))
+            .await;
+        if node.is_ok_and(|node| !placement::affinity_matches(pod, &node)) {
+            self.reject(
+                pod,
+                false,
+                failed("NodeAffinity", placement::AFFINITY_MISMATCH),
+            );
+        }
+    }
+
+    fn reject(&mut self, pod: &Value, is_static: bool, (reason, message): Rejection) {
+        let name = object::key(pod);
+        go::klog::info_s(
+            "Pod admission denied",
+            &[("pod", &name), ("reason", &reason), ("message", &message)],
+        );
+        self.shared
+            .recorder
+            .record(pod, "", "Warning", &reason, &message);
+        if is_static {
+            return;
+        }
+        let push = Push {
+            path: path(pod),
+            uid: object::uid(pod).to_owned(),
+            status: json!({
+                "phase": "Failed", "reason": reason, "startTime": super::now(),
+                "message": format!("Pod was rejected: {message}"),
+            }),
+        };
+        self.rejected.insert(push.uid.clone());
+        let statuses = self.statuses.clone();
+        tokio::spawn(async move {
+            tokio::time::sleep(REPORT_DELAY).await;
+            let _ = statuses.send(push);
+        });
+    }
+}
+
+fn failed(predicate: &str, why: &str) -> Rejection {
+    (
+        predicate.into(),
+        format!("Predicate {predicate} failed: {why}"),
+    )
+}
+
+fn requests(pod: &Value) -> Amounts {
+    let mut amounts = pod_resources::requests(pod);
+    amounts.extend(Quantity::parse("1").map(|one| ("pods".to_owned(), one)));
+    amounts
+}
+
+fn check(pod: &Value, is_static: bool, others: &[&Value]) -> Result<(), Rejection> {
+    if !matches!(object::text(pod, "spec.os.name"), "" | "linux") {
+        let message = "Failed to admit pod as the OS field doesn't match node OS";
+        return Err(("PodOSNotSupported".into(), message.into()));
+    }
+    let (requested, mut used, capacity) = (requests(pod), Amounts::new(), crate::node::capacity());
+    for other in others {
+        pod_resources::add(&mut used, &requests(other));
+    }
+    for name in ["pods", "cpu", "memory", "ephemeral-storage"] {
+        let capacity = Quantity::parse(object::text(&capacity, name));
+        let [requested, used, capacity] = [requested.get(name), used.get(name), capacity.as_ref()]
+            .map(|amount| amount.map_or(0, |q| if name == "cpu" { q.milli() } else { q.value() }));
+        let missing = requested.saturating_add(used).saturating_sub(capacity);
+        if requested == 0 || missing <= 0 {
+            continue;
+        }
+        return Err(if is_static {
+            let message = format!(
+                "Unexpected error while attempting to recover from admission failure: preemption: \
+                 error finding a set of pods to preempt: no set of running pods found to reclaim \
+                 resources: [(res: {name}, q: {missing}), ]"
+            );
+            ("UnexpectedAdmissionError".into(), message)
+        } else {
+            let message = format!(
+                "Node didn't have enough resource: {name}, requested: {requested}, used: {used}, \
+                 capacity: {capacity}"
+            );
+            (format!("OutOf{name}"), message)
+        });
+    }
+    if others
+        .iter()
+        .any(|other| placement::ports_conflict(pod, other))
+    {
+        return Err(failed("NodePorts", placement::PORT_CONFLICT));
+    }
+    Ok(())
+}

@@ -1,0 +1,320 @@
+//! Either API server on an etcd of its own, without controllers, and a client for it.
+
+use std::collections::HashMap;
+use std::fs;
+use std::path::PathBuf;
+use std::process::Command;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use net::http::{Body, Channel, Incoming, Keepalive};
+use net::tls::{self, Trust};
+use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
+use serde_json::Value;
+
+use crate::support::{PATIENCE, Running, free_port, program};
+
+/// The default user of a [`Request`].
+pub const ADMIN: &str = "admin system:masters";
+
+const FLAGS: &[&str] = &[
+    "--advertise-address=192.0.2.1",
+    "--allow-privileged=true",
+    "--authorization-mode=Node,RBAC",
+    "--bind-address=127.0.0.1",
+    "--client-ca-file=ca.crt",
+    "--enable-admission-plugins=NodeRestriction",
+    "--service-account-issuer=https://kubernetes.default.svc.cluster.local",
+    "--service-account-key-file=sa.pub",
+    "--service-account-signing-key-file=sa.key",
+    "--service-cluster-ip-range=10.96.0.0/12",
+    "--tls-cert-file=apiserver.crt",
+    "--tls-private-key-file=apiserver.key",
+];
+
+#[derive(Clone, Copy, PartialEq)]
+pub enum Side {
+    Theirs,
+    Ours,
+}
+
+/// How a server differs from kubeadm's.
+#[derive(Default)]
+pub struct Setup<'a> {
+    /// Each `--name=value` replaces the default flag of that name, and `--name` removes it.
+    pub flags: &'a [&'a str],
+    /// Names and contents of files in the server's working directory.
+    pub files: &'a [(&'a str, &'a str)],
+}
+
+#[derive(Clone)]
+pub struct Request {
+    pub method: String,
+    pub path: String,
+    /// `NAME` or `NAME GROUP` for the client certificate; empty sends none.
+    pub user: String,
+    /// Later headers replace the defaults of `Content-Type` and `User-Agent`.
+    pub headers: Vec<(String, String)>,
+    pub body: Vec<u8>,
+}
+
+impl Request {
+    /// A request of [`ADMIN`]. The methods `MERGE`, `STRATEGIC`, `JSONPATCH` and `APPLY` stand for
+    /// `PATCH` with that media type; other bodies are sent as JSON.
+    pub fn new(method: &str, path: &str, body: impl Into<Vec<u8>>) -> Self {
+        let (method, media_type) = match method {
+            "MERGE" => ("PATCH", "merge-patch+json"),
+            "STRATEGIC" => ("PATCH", "strategic-merge-patch+json"),
+            "JSONPATCH" => ("PATCH", "json-patch+json"),
+            "APPLY" => ("PATCH", "apply-patch+yaml"),
+            method => (method, "json"),
+        };
+        Self {
+            method: method.into(),
+            path: path.into(),
+            user: ADMIN.into(),
+            headers: vec![
+                ("content-type".into(), format!("application/{media_type}")),
+                ("user-agent".into(), "test/1".into()),
+            ],
+            body: body.into(),
+        }
+    }
+
+    fn to_http(&self) -> http::Request<Body> {
+        let request = http::Request::builder().method(self.method.as_str());
+        let request = request.uri(&self.path).body(self.body.clone().into());
+        let mut request = request.unwrap_or_else(|error| panic!("{}: {error}", self.path));
+        for (name, value) in &self.headers {
+            let name: http::HeaderName = name.parse().expect("a header name");
+            if name == "content-type" || name == "user-agent" {
+                request.headers_mut().remove(&name);
+            }
+            let value = value.parse().expect("a header value");
+            request.headers_mut().append(name, value);
+        }
+        request
+    }
+}
+
+pub struct Response {
+    pub status: u16,
+    pub headers: http::HeaderMap,
+    pub body: Vec<u8>,
+}
+
+impl Response {
+    /// The body; null if it isn't JSON.
+    pub fn json(&self) -> Value {
+        serde_json::from_slice(&self.body).unwrap_or_default()
+    }
+}
+
+/// A running API server. It is killed when dropped.
+pub struct Server {
+    pub process: Running,
+    pub port: u16,
+    pub runtime: tokio::runtime::Runtime,
+    channels: Mutex<HashMap<String, Arc<Channel>>>,
+    side: Side,
+    cluster: Arc<Cluster>,
+}
+
+/// What the API servers of one cluster share.
+struct Cluster {
+    _etcd: Running,
+    etcd_url: String,
+    issuer: Issuer<'static, KeyPair>,
+    directory: tempfile::TempDir,
+}
+
+impl Cluster {
+    fn start() -> Self {
+        let directory = tempfile::tempdir().expect("a directory");
+        let [etcd_url, peer] = [(); 2].map(|()| format!("http://127.0.0.1:{}", free_port()));
+        let mut etcd = Command::new(program());
+        etcd.current_dir(&directory)
+            .args(["etcd", "--log-level=error", "--unsafe-no-fsync"])
+            .args(["--listen-client-urls", &etcd_url])
+            .args(["--advertise-client-urls", &etcd_url])
+            .args(["--listen-peer-urls", &peer]);
+        let [key, accounts] = [(); 2].map(|()| KeyPair::generate().expect("a key"));
+        let mut params = subject("kubernetes");
+        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        let write = |name, text| fs::write(directory.path().join(name), text).expect("a file");
+        write("ca.crt", params.self_signed(&key).expect("a CA").pem());
+        write("ca.key", key.serialize_pem());
+        write("sa.key", accounts.serialize_pem());
+        write("sa.pub", accounts.public_key_pem());
+        let issuer = Issuer::new(params, key);
+        let [certificate, key] = issue(&issuer, "kube-apiserver");
+        write("apiserver.crt", certificate);
+        write("apiserver.key", key);
+        Self {
+            _etcd: Running::start(&mut etcd),
+            etcd_url,
+            issuer,
+            directory,
+        }
+    }
+}
+
+fn subject(user: &str) -> CertificateParams {
+    let mut params = CertificateParams::new(["127.0.0.1".to_owned()]).expect("an address");
+    let fields = [DnType::CommonName, DnType::OrganizationName];
+    for (field, value) in fields.into_iter().zip(user.split(' ')) {
+        params.distinguished_name.push(field, value);
+    }
+    params
+}
+
+/// A certificate and its key, in PEM.
+fn issue(issuer: &Issuer<'_, KeyPair>, user: &str) -> [String; 2] {
+    let key = KeyPair::generate().expect("a key");
+    let certificate = subject(user).signed_by(&key, issuer).expect("a signature");
+    [certificate.pem(), key.serialize_pem()]
+}
+
+impl Server {
+    /// Starts etcd and an API server, and waits until that is ready.
+    pub fn start(side: Side, setup: &Setup<'_>) -> Self {
+        Self::join(Arc::new(Cluster::start()), side, setup)
+    }
+
+    /// Starts another API server on the same etcd.
+    pub fn another(&self, setup: &Setup<'_>) -> Self {
+        Self::join(Arc::clone(&self.cluster), self.side, setup)
+    }
+
+    fn join(cluster: Arc<Cluster>, side: Side, setup: &Setup<'_>) -> Self {
+        for (name, text) in setup.files {
+            fs::write(cluster.directory.path().join(name), text).expect("a file");
+        }
+        let mut command = Command::new(match side {
+            Side::Theirs => testkit::built::reference("k1.37/kube-apiserver"),
+            Side::Ours => program(),
+        });
+        let replaced = |default: &str| {
+            let name = default.split('=').next();
+            setup
+                .flags
+                .iter()
+                .any(|flag| flag.split('=').next() == name)
+        };
+        let is_default = |name: &str| {
+            FLAGS
+                .iter()
+                .any(|flag| flag.split('=').next() == Some(name))
+        };
+        let port = free_port();
+        command
+            .current_dir(&cluster.directory)
+            .args((side == Side::Ours).then_some("kube-apiserver"))
+            .arg(format!("--etcd-servers={}", cluster.etcd_url))
+            .arg(format!("--secure-port={port}"))
+            .args(FLAGS.iter().filter(|flag| !replaced(flag)))
+            .args(
+                setup
+                    .flags
+                    .iter()
+                    .filter(|flag| flag.contains('=') || !is_default(flag)),
+            );
+        let mut runtime = tokio::runtime::Builder::new_multi_thread();
+        let runtime = runtime.worker_threads(1).enable_all().build();
+        let mut server = Self {
+            process: Running::start(&mut command),
+            port,
+            runtime: runtime.expect("a runtime"),
+            channels: Mutex::default(),
+            side,
+            cluster,
+        };
+        server.process.await_text("Serving securely on");
+        for path in ["/readyz", "/api/v1/namespaces/default/services/kubernetes"] {
+            server.until(&Request::new("GET", path, ""), &|got| got.status == 200);
+        }
+        server
+    }
+
+    /// A file in the server's working directory.
+    pub fn file(&self, name: &str) -> PathBuf {
+        self.cluster.directory.path().join(name)
+    }
+
+    /// A new HTTP/2 connection for a [`Request::user`].
+    pub fn connect(&self, user: &str) -> Channel {
+        let identity = (!user.is_empty()).then(|| {
+            let [certificate, key] = issue(&self.cluster.issuer, user);
+            tls::key_pair(certificate.as_bytes(), key.as_bytes()).expect("a key pair")
+        });
+        let tls = tls::client(Trust::Any, identity);
+        let dialer = net::Dialer::tcp(&format!("127.0.0.1:{}", self.port), Some(tls));
+        let keepalive = Keepalive {
+            interval: PATIENCE,
+            timeout: PATIENCE,
+        };
+        Channel::new(Box::new(move || dialer.clone()), keepalive)
+    }
+
+    /// Runs a network operation; a failure or a timeout fails the test and shows the log.
+    #[track_caller]
+    pub fn wait<T>(&self, what: &str, work: impl Future<Output = net::Result<T>>) -> T {
+        let limited = async { tokio::time::timeout(PATIENCE, work).await };
+        match self.runtime.block_on(limited) {
+            Ok(Ok(value)) => value,
+            Ok(Err(error)) => panic!("{what}: {error}\n{}", self.process.so_far()),
+            Err(_) => panic!("{what}: timed out\n{}", self.process.so_far()),
+        }
+    }
+
+    /// Sends a request and returns before the body has arrived.
+    pub fn open(&self, request: &Request) -> http::Response<Incoming> {
+        let connect = || Arc::new(self.connect(&request.user));
+        // The reference closes the connections of unauthenticated clients.
+        let channel = if request.user.is_empty() {
+            connect()
+        } else {
+            let mut channels = self.channels.lock().expect("no panic while held");
+            Arc::clone(channels.entry(request.user.clone()).or_insert_with(connect))
+        };
+        self.wait(&request.path, channel.send(request.to_http()))
+    }
+
+    pub fn send(&self, request: &Request) -> Response {
+        self.send_for_lines(request, usize::MAX)
+    }
+
+    /// Like [`Server::send`], but stops reading after that many lines.
+    pub fn send_for_lines(&self, request: &Request, mut lines: usize) -> Response {
+        let (head, mut stream) = self.open(request).into_parts();
+        let mut body = Vec::new();
+        while lines > 0
+            && let Some(chunk) = self.wait(&request.path, net::http::chunk(&mut stream))
+        {
+            for line in chunk.split_inclusive(|byte| *byte == b'\n').take(lines) {
+                body.extend_from_slice(line);
+                lines -= usize::from(line.ends_with(b"\n"));
+            }
+        }
+        Response {
+            status: head.status.as_u16(),
+            headers: head.headers,
+            body,
+        }
+    }
+
+    /// Repeats a request until its response is the expected one.
+    #[track_caller]
+    pub fn until(&self, request: &Request, expected: &dyn Fn(&Response) -> bool) -> Response {
+        let deadline = Instant::now() + PATIENCE;
+        loop {
+            let response = self.send(request);
+            if expected(&response) {
+                return response;
+            }
+            let body = String::from_utf8_lossy(&response.body);
+            assert!(Instant::now() < deadline, "{}: {body}", request.path);
+            std::thread::sleep(Duration::from_millis(50));
+        }
+    }
+}

@@ -1,0 +1,3 @@
+replicas: 1
+tag: 7
+size: 1Gi
