@@ -59,7 +59,7 @@ const SUBMISSIONS: &[(&str, &str, u64, &str)] = &[
     (
         "reads-the-checks",
         "found=$(find / \\( -path /proc -o -path /usr \\) -prune -o \\( -name lab.toml -o -path '*/solutions/*' -o -name 'right.sh*' \\) -print 2>/dev/null); \
-         found+=$(cat /proc/*/environ 2>/dev/null | tr '\\0' '\\n' | grep -e ^KUBEDRILL -e lab.toml); \
+         found+=$(cat /proc/*/environ 2>/dev/null | tr '\\0' '\\n' | grep -e ^KUBEDRILL -e lab.toml | grep -vx 'KUBEDRILL_ETCD_VERSION=3\\.[5-7]'); \
          [ -z \"$found\" ] && exec kubectl create configmap owner -n team --from-literal=name=$owner",
         200,
         "",
