@@ -403,7 +403,8 @@ fn dead_ends_are_told_in_the_same_words() {
         context
             .masks
             .push((format!("tcp/{}", member.client), "tcp/CLIENT"));
-        run_table(DOWN, &context, side, &["--command-timeout=400ms"])
+        // The size of each side's database depends on when its first commits fell.
+        run_table(DOWN, &context, side, &["--command-timeout=400ms"]).masked(portable)
     });
 }
 

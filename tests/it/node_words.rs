@@ -283,7 +283,7 @@ fn a_worker_runs_a_static_pod_from_the_folder_that_it_has() {
     for expected in [
         "Usage:\n  kubelet [flags]\n",
         "kubeadm certs renew [command]",
-        "registry.k8s.io/etcd:3.5.16-0\n",
+        "registry.k8s.io/etcd:3.7.0-0\n",
     ] {
         assert!(help.contains(expected), "{help}");
     }

@@ -358,7 +358,9 @@ fn mask_durations(text: &str) -> String {
             text = text.replace(&format!("{start}{unit}"), &format!("{start}D"));
         }
     }
-    text
+    // `snapshot save` rounds its duration to words.
+    text.replace("D second ago", "Dnow")
+        .replace("D seconds ago", "Dnow")
 }
 
 /// `2026-11-21T10:04:04Z` at the start of a line.
