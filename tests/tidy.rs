@@ -17,6 +17,7 @@ use toml::{Table, Value};
 const ARROWS: &[(&str, &[&str])] = &[
     ("base/go", &[]),
     ("base/etcd_line", &[]),
+    ("base/logfile", &["base/go"]),
     ("base/net", &["base/go"]),
     ("base/testkit", &[]),
     ("etcd/vfs", &[]),
@@ -31,6 +32,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         "etcd/server",
         &[
             "base/go",
+            "base/logfile",
             "base/etcd_line",
             "base/net",
             "etcd/bolt",
@@ -80,6 +82,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         "kube/apiserver",
         &[
             "base/go",
+            "base/logfile",
             "base/net",
             "etcd/wire",
             "kube/api",

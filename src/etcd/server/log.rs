@@ -11,7 +11,6 @@ mod console;
 mod journal;
 mod raft;
 mod request;
-mod rotation;
 
 use std::{
     fmt,
@@ -29,9 +28,9 @@ use serde::Serialize;
 use serde_json::Value;
 
 pub use console::use_console_format;
+pub use logfile::Rotation;
 pub use raft::{leader_changed, raft_logger};
 pub(crate) use request::{applied, read_range, read_txn};
-pub use rotation::Rotation;
 
 /// Log severity, in zap's order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -101,7 +100,7 @@ enum Sink {
     Stderr,
     Stdout,
     File(File),
-    Rotated(rotation::RotatingFile),
+    Rotated(logfile::RotatingFile),
     Journal,
 }
 
@@ -134,9 +133,7 @@ pub fn install(level: Level, outputs: &[Output]) -> io::Result<()> {
             Output::Nowhere => {}
             Output::Journal => opened.push(Sink::Journal),
             Output::Rotated(path, rotation) => {
-                opened.push(Sink::Rotated(rotation::RotatingFile::open(
-                    path, *rotation,
-                )?));
+                opened.push(Sink::Rotated(logfile::RotatingFile::open(path, *rotation)?));
             }
             Output::File(path) => {
                 let file = OpenOptions::new()

@@ -65,5 +65,14 @@ fn rotation(values: &Values, outputs: &[String]) -> Result<Option<Rotation>, Str
                 .into(),
         );
     }
-    Rotation::parse(values.text("log-rotation-config-json")).map(Some)
+    // As in Go, the case of keys doesn't matter.
+    let json = values.text("log-rotation-config-json").to_lowercase();
+    serde_json::from_str(&json).map(Some).map_err(|error| {
+        let problem = if error.is_data() {
+            "invalid"
+        } else {
+            "improperly formatted"
+        };
+        format!("{problem} log rotation config: {error}")
+    })
 }

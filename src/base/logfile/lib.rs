@@ -1,5 +1,7 @@
-//! Log rotation with the settings and file names of lumberjack 2.0, which etcd uses:
-//! `etcd.log` becomes `etcd-2026-01-02T15-04-05.000.log`.
+//! Log rotation with the settings and file names of lumberjack 2.0, which etcd and the audit log
+//! use: `etcd.log` becomes `etcd-2026-01-02T15-04-05.000.log`.
+
+#![forbid(unsafe_code)]
 
 use std::{
     fs::{self, File},
@@ -16,33 +18,23 @@ use serde::Deserialize;
 
 const TIME_FORMAT: &str = "%Y-%m-%dT%H-%M-%S%.3f";
 
-/// `--log-rotation-config-json`.
+/// When to start a new file, and which backups to keep. The names are lumberjack's JSON keys.
 #[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Eq)]
 #[serde(default)]
 pub struct Rotation {
     /// In MiB; 0 means 100.
-    maxsize: u32,
+    pub maxsize: u32,
     /// In days; 0 keeps backups forever.
-    maxage: u32,
+    pub maxage: u32,
     /// 0 keeps all.
-    maxbackups: usize,
-    localtime: bool,
-    compress: bool,
+    pub maxbackups: u32,
+    /// Names backups by local time instead of UTC.
+    pub localtime: bool,
+    /// Compresses backups with gzip.
+    pub compress: bool,
 }
 
 impl Rotation {
-    /// Parses the settings. As in Go, the case of keys doesn't matter.
-    pub(crate) fn parse(json: &str) -> Result<Self, String> {
-        serde_json::from_str(&json.to_lowercase()).map_err(|error| {
-            let problem = if error.is_data() {
-                "invalid"
-            } else {
-                "improperly formatted"
-            };
-            format!("{problem} log rotation config: {error}")
-        })
-    }
-
     fn now(self) -> DateTime {
         let zone = if self.localtime {
             go::local_zone().clone()
@@ -68,7 +60,7 @@ impl Rotation {
                 backups.insert(time, name.to_owned());
             }
         }
-        for (newer, (time, name)) in backups.iter().rev().enumerate() {
+        for (newer, (time, name)) in (0..).zip(backups.iter().rev()) {
             let (plain, packed) = (
                 log.with_file_name(name),
                 log.with_file_name(format!("{name}.gz")),
@@ -109,7 +101,8 @@ fn append_to(path: &Path) -> io::Result<File> {
         .open(path)
 }
 
-pub(super) struct RotatingFile {
+/// A log file. Its backups are pruned and compressed in the background.
+pub struct RotatingFile {
     path: PathBuf,
     rotation: Rotation,
     file: File,
@@ -117,7 +110,7 @@ pub(super) struct RotatingFile {
 
 impl RotatingFile {
     /// Creates the file and its directory if necessary.
-    pub(super) fn open(path: &Path, rotation: Rotation) -> io::Result<Self> {
+    pub fn open(path: &Path, rotation: Rotation) -> io::Result<Self> {
         let file = path
             .parent()
             .map_or(Ok(()), fs::create_dir_all)
@@ -133,7 +126,8 @@ impl RotatingFile {
         })
     }
 
-    pub(super) fn write(&mut self, line: &[u8]) -> io::Result<()> {
+    /// Appends a line, to a new file if it doesn't fit into the current one.
+    pub fn write(&mut self, line: &[u8]) -> io::Result<()> {
         let limit_mib = match self.rotation.maxsize {
             0 => 100,
             size => u64::from(size),
@@ -147,5 +141,40 @@ impl RotatingFile {
             *self = Self::open(&self.path, self.rotation)?;
         }
         self.file.write_all(line)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn backups_are_limited_by_count_and_age() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = |name: &str| directory.path().join(name);
+        let backup = |year| path(&format!("a-{year}-01-01T00-00-00.000.log"));
+        let files = [
+            backup(1970),
+            backup(1971),
+            backup(9000),
+            path("a-notes.log"),
+        ];
+        for file in &files {
+            fs::write(file, "").unwrap();
+        }
+        for (maxbackups, maxage, deleted) in [(0, 0, 0), (2, 0, 1), (0, 1, 2)] {
+            let rotation = Rotation {
+                maxage,
+                maxbackups,
+                ..Rotation::default()
+            };
+            rotation.clean_up(&path("a.log")).unwrap();
+            assert!(
+                files
+                    .iter()
+                    .filter(|file| file.exists())
+                    .eq(&files[deleted..])
+            );
+        }
     }
 }
