@@ -6,7 +6,7 @@ for api in $APIS; do
   for attempt in $(seq 1500); do kubectl --server=https://$api:6443 get --raw /readyz >/dev/null 2>&1 && break; sleep 0.02; done
   kubectl --server=https://$api:6443 get --raw /readyz >/dev/null || { echo "the API server at $api did not become ready" >&2; exit 1; }
 done
-kubectl create -f - <<<"$UPLOADS" >/dev/null || exit
+kubectl create -f - <<<"${UPLOADS/CA_DATA/$(base64 -w0 /etc/kubernetes/pki/ca.crt)}" >/dev/null || exit
 for attempt in $(seq 1500); do
   [ "$(kubectl get nodes --no-headers 2>/dev/null | wc -l)" -ge "$NODES" ] && break
   sleep 0.02

@@ -12,7 +12,8 @@ use super::{KUBELET_CONFIG, POD_SUBNET, SERVICE_SUBNET};
 const JOINING: &str = "system:bootstrappers:kubeadm:default-node-token";
 
 /// The objects as a List in JSON, for `kubectl create`. `external` are the members of an
-/// external etcd; empty means that each control plane has one of its own.
+/// external etcd; empty means that each control plane has one of its own. `CA_DATA` stands for
+/// the cluster's CA certificate in base64, which the bootstrap script fills in.
 pub fn uploads(version: Version, control_planes: &[Ipv4Addr], external: &[Ipv4Addr]) -> String {
     let configuration = cluster_configuration(version, control_planes, external);
     let mut items = vec![binding(
@@ -40,9 +41,16 @@ pub fn uploads(version: Version, control_planes: &[Ipv4Addr], external: &[Ipv4Ad
             "metadata": { "name": name, "namespace": "kube-system" },
             "data": { key: text },
         }));
-        items.extend(readers(role, name));
+        // Nodes that are still joining need them too.
+        items.extend(readers(
+            "kube-system",
+            role,
+            name,
+            &[group(JOINING), group("system:nodes")],
+        ));
     }
     items.extend(node_permissions());
+    items.extend(control_planes.first().into_iter().flat_map(cluster_info));
     json!({ "apiVersion": "v1", "kind": "List", "items": items }).to_string()
 }
 
@@ -92,9 +100,33 @@ fn group(name: &str) -> Value {
     json!({ "apiGroup": "rbac.authorization.k8s.io", "kind": "Group", "name": name })
 }
 
-/// Lets nodes read the ConfigMap, including those that are still joining.
-fn readers(role: &str, config_map: &str) -> [Value; 2] {
-    let metadata = json!({ "name": role, "namespace": "kube-system" });
+/// The ConfigMap from which anyone can learn the cluster's address and CA.
+fn cluster_info(api: &Ipv4Addr) -> [Value; 3] {
+    let cluster =
+        json!({ "certificate-authority-data": "CA_DATA", "server": format!("https://{api}:6443") });
+    let kubeconfig = json!({
+        "apiVersion": "v1",
+        "clusters": [{ "cluster": cluster, "name": "" }],
+        "contexts": null,
+        "current-context": "",
+        "kind": "Config",
+        "users": null,
+    });
+    let config_map = json!({
+        "apiVersion": "v1",
+        "kind": "ConfigMap",
+        "metadata": { "name": "cluster-info", "namespace": "kube-public" },
+        "data": { "kubeconfig": go::yaml::to_string(&kubeconfig) },
+    });
+    let anonymous = json!({ "kind": "User", "name": "system:anonymous" });
+    let name = "kubeadm:bootstrap-signer-clusterinfo";
+    let [role, binding] = readers("kube-public", name, "cluster-info", &[anonymous]);
+    [config_map, role, binding]
+}
+
+/// Lets the subjects read the ConfigMap.
+fn readers(namespace: &str, role: &str, config_map: &str, subjects: &[Value]) -> [Value; 2] {
+    let metadata = json!({ "name": role, "namespace": namespace });
     [
         json!({
             "apiVersion": "rbac.authorization.k8s.io/v1",
@@ -116,10 +148,7 @@ fn readers(role: &str, config_map: &str) -> [Value; 2] {
                 "kind": "Role",
                 "name": role,
             },
-            "subjects": [
-                group(JOINING),
-                group("system:nodes"),
-            ],
+            "subjects": subjects,
         }),
     ]
 }
