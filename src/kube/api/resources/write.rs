@@ -72,7 +72,7 @@ impl Resource {
     ) -> Vec<FieldError> {
         let validation = &self.validation;
         check(object, old, &|object| {
-            metadata(validation, object);
+            metadata(validation, object, subresource);
             match validation
                 .subresources
                 .iter()

@@ -3,7 +3,7 @@
 //! Since 1.36, some rules are declared in the API schema. Their errors come after those of the
 //! handwritten rules.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::HashSet;
 
 use serde_json::Value;
@@ -14,11 +14,21 @@ use crate::quantity::Quantity;
 
 /// Further errors are dropped, so that a huge object can't cause a far larger response.
 const MAX_ERRORS: usize = 1000;
+/// Likewise for their total size: each error may quote a whole list.
+const MAX_ERROR_BYTES: usize = 1 << 20;
 
 #[derive(Default)]
 struct Found {
     written: RefCell<Vec<FieldError>>,
     declared: RefCell<Vec<FieldError>>,
+    size_bytes: Cell<usize>,
+}
+
+impl Found {
+    fn has_room(&self) -> bool {
+        self.written.borrow().len() + self.declared.borrow().len() < MAX_ERRORS
+            && self.size_bytes.get() < MAX_ERROR_BYTES
+    }
 }
 
 /// Runs `rules` on the whole object and returns the errors that they find. `old` is the stored object
@@ -197,7 +207,9 @@ impl Field<'_> {
         } else {
             &self.found.written
         };
-        if list.borrow().len() < MAX_ERRORS {
+        if self.found.has_room() {
+            let size = &self.found.size_bytes;
+            size.set(size.get() + error.field.len() + error.message.len());
             list.borrow_mut().push(error);
         }
     }
@@ -218,7 +230,9 @@ impl Field<'_> {
 
     /// Reports an invalid value, showing `value`.
     pub(crate) fn invalid_as(&self, value: &Value, detail: &str) {
-        self.add(FieldError::invalid(self.path.as_str(), value, detail));
+        if self.found.has_room() {
+            self.add(FieldError::invalid(self.path.as_str(), value, detail));
+        }
     }
 
     /// Reports an invalid value, already formatted as `shown`.
@@ -228,7 +242,9 @@ impl Field<'_> {
 
     /// Reports an invalid value, shown as the type `kind` of `internal.txt`.
     pub(crate) fn invalid_typed(&self, kind: &str, detail: &str) {
-        self.invalid_text(&internal::json(kind, self.value), detail);
+        if self.found.has_room() {
+            self.invalid_text(&internal::json(kind, self.value), detail);
+        }
     }
 
     /// Adds a warning about this field.

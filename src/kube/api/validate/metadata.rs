@@ -11,19 +11,28 @@ use crate::object::{flag, list};
 /// Maximum total size of the annotations, in bytes.
 const ANNOTATIONS: usize = 256 * 1024;
 
-/// Checks an object's metadata.
-pub(crate) fn metadata(validation: &Validation, object: &Field<'_>) {
+/// The kinds whose updates repeat the checks of a creation, and so that of `generateName`.
+const RECHECKED: &str = "CSINode CSIStorageCapacity ConfigMap ControllerRevision EndpointSlice \
+    Endpoints FlowSchema Ingress IngressClass LimitRange MutatingWebhookConfiguration Namespace Node \
+    PersistentVolume PersistentVolumeClaim Pod PriorityLevelConfiguration RuntimeClass Secret \
+    ServiceAccount StorageClass ValidatingWebhookConfiguration VolumeAttachment VolumeAttributesClass";
+
+/// Checks an object's metadata. `subresource` is empty for the object itself.
+pub(crate) fn metadata(validation: &Validation, object: &Field<'_>, subresource: &str) {
     let meta = object.at("metadata");
     let prefix = meta.at("generateName");
+    let rechecked = !matches!(subresource, "status" | "finalize")
+        && RECHECKED
+            .split(' ')
+            .any(|kind| object.value["kind"] == kind);
     if object.old.is_some() {
         prefix.optional(path_segment);
-    } else {
-        if prefix.is_set() {
-            prefix.format(|prefix| (validation.name_format)(&as_prefix(prefix)));
-        }
-        if meta.at("name").required("name or generateName is required") {
-            meta.at("name").format(validation.name_format);
-        }
+    }
+    if prefix.is_set() && (object.old.is_none() || rechecked) {
+        prefix.format(|prefix| (validation.name_format)(&as_prefix(prefix)));
+    }
+    if object.old.is_none() && meta.at("name").required("name or generateName is required") {
+        meta.at("name").format(validation.name_format);
     }
     meta.at("generation").at_least(0);
     meta.at("labels").labels();

@@ -9,7 +9,8 @@ use crate::object::{at, flag, list, text};
 
 /// Checks `volumeMounts` and `volumeDevices` of a container.
 pub(super) fn mounts(container: &Field<'_>, pod: &Pod<'_>) {
-    let devices = list(container.value, "volumeDevices");
+    let [device_names, device_paths] =
+        ["name", "devicePath"].map(|field| values(container, "volumeDevices", field));
     let mut paths = HashSet::new();
     let all = container.at("volumeMounts");
     for mount in container.items("volumeMounts") {
@@ -22,16 +23,10 @@ pub(super) fn mounts(container: &Field<'_>, pod: &Pod<'_>) {
         if !paths.insert(path.text()) {
             path.invalid("must be unique");
         }
-        if devices
-            .iter()
-            .any(|other| text(other, "name") == name.text())
-        {
+        if device_names.contains(name.text()) {
             name.invalid("must not already exist in volumeDevices");
         }
-        if devices
-            .iter()
-            .any(|other| text(other, "devicePath") == path.text())
-        {
+        if device_paths.contains(path.text()) {
             path.invalid("must not already exist as a path in volumeDevices");
         }
         // The reference names the list here, not the mount.
@@ -52,6 +47,14 @@ pub(super) fn mounts(container: &Field<'_>, pod: &Pod<'_>) {
         recursive_read_only(&under("recursiveReadOnly"), &mount);
     }
     block_devices(container, pod);
+}
+
+/// The values that `field` has in the items of a list.
+fn values<'a>(container: &Field<'a>, path: &str, field: &str) -> HashSet<&'a str> {
+    list(container.value, path)
+        .iter()
+        .map(|item| text(item, field))
+        .collect()
 }
 
 fn propagation(field: &Field<'_>, container: &Field<'_>) {
@@ -76,7 +79,8 @@ fn recursive_read_only(field: &Field<'_>, mount: &Field<'_>) {
 }
 
 fn block_devices(container: &Field<'_>, pod: &Pod<'_>) {
-    let mounts = list(container.value, "volumeMounts");
+    let [mount_names, mount_paths] =
+        ["name", "mountPath"].map(|field| values(container, "volumeMounts", field));
     let (mut names, mut paths) = (HashSet::new(), HashSet::new());
     for device in container.items("volumeDevices") {
         let (name, path) = (device.at("name"), device.at("devicePath"));
@@ -102,16 +106,10 @@ fn block_devices(container: &Field<'_>, pod: &Pod<'_>) {
         } else {
             path.invalid("can not contain backsteps ('..')");
         }
-        if mounts
-            .iter()
-            .any(|other| text(other, "name") == name.text())
-        {
+        if mount_names.contains(name.text()) {
             name.invalid("must not already exist in volumeMounts");
         }
-        if mounts
-            .iter()
-            .any(|other| text(other, "mountPath") == path.text())
-        {
+        if mount_paths.contains(path.text()) {
             path.invalid("must not already exist as a path in volumeMounts");
         }
     }

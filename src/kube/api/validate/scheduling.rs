@@ -1,6 +1,6 @@
 //! Validation of a Pod's scheduling constraints.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use serde_json::Value;
 
@@ -187,7 +187,11 @@ fn label_keys(term: &Field<'_>) {
 /// Checks the topology spread constraints.
 pub(super) fn spread(spec: &Field<'_>) {
     const ACTIONS: [&str; 2] = ["DoNotSchedule", "ScheduleAnyway"];
-    let constraints = list(spec.value, "topologySpreadConstraints");
+    let constraints = list(spec.value, "topologySpreadConstraints").iter();
+    let last: HashMap<_, usize> = constraints
+        .map(|item| (text(item, "topologyKey"), text(item, "whenUnsatisfiable")))
+        .zip(0..)
+        .collect();
     for (index, constraint) in spec.items("topologySpreadConstraints").iter().enumerate() {
         let (key, action) = (
             constraint.at("topologyKey"),
@@ -198,11 +202,7 @@ pub(super) fn spread(spec: &Field<'_>) {
         if !ACTIONS.contains(&action.text()) {
             action.unsupported(&ACTIONS);
         }
-        let repeated = constraints[index + 1..].iter().any(|other| {
-            text(other, "topologyKey") == key.text()
-                && text(other, "whenUnsatisfiable") == action.text()
-        });
-        if repeated {
+        if last[&(key.text(), action.text())] > index {
             let pair = Value::from(format!("{{{}, {}}}", key.text(), action.text()));
             constraint
                 .at("{topologyKey, whenUnsatisfiable}")

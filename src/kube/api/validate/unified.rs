@@ -6,6 +6,8 @@ use std::ops::Range;
 
 /// Lines of context around a change.
 const CONTEXT: usize = 3;
+/// Matching takes quadratic time, so longer texts aren't compared.
+const MAX_LINES: usize = 3000;
 
 /// A pair of ranges that are either equal or replace each other.
 #[derive(Clone)]
@@ -18,6 +20,9 @@ struct Piece {
 /// The difference between two texts; empty if there is none.
 pub(super) fn diff(old: &str, new: &str) -> String {
     let (old, new): (Vec<&str>, Vec<&str>) = (old.lines().collect(), new.lines().collect());
+    if old.len().max(new.len()) > MAX_LINES && old != new {
+        return "(too large to show the difference)\n".to_owned();
+    }
     let mut out = String::new();
     for group in groups(pieces(&old, &new)) {
         let (Some(first), Some(last)) = (group.first(), group.last()) else {
