@@ -4,6 +4,7 @@
 mod access;
 mod hostile;
 pub mod rows;
+mod running;
 pub mod server;
 mod validation;
 mod watchers;

@@ -4,11 +4,10 @@
 //! Source of the envelope: apimachinery `runtime/serializer/protobuf` (v0.32).
 
 use base64::Engine as _;
-use k8s_openapi::api;
 use serde_json::{Map, Value, json};
 
 use crate::resources;
-use crate::schema::{self, Schema, Struct, Type};
+use crate::schema::{self, Struct, Type};
 use crate::tags;
 
 /// Why a message couldn't be decoded.
@@ -136,15 +135,14 @@ fn root(api_version: &str, kind: &str) -> Option<std::sync::Arc<Struct>> {
         return resource.shape();
     }
     // Bodies of subresources are not in the table of resources.
-    static TOKEN_REQUEST: Schema = Schema::of::<api::authentication::v1::TokenRequest>();
-    static EVICTION: Schema = Schema::of::<api::policy::v1::Eviction>();
-    static SCALE: Schema = Schema::of::<api::autoscaling::v1::Scale>();
-    match (api_version, kind) {
-        ("authentication.k8s.io/v1", "TokenRequest") => Some(TOKEN_REQUEST.root()),
-        ("policy/v1", "Eviction") => Some(EVICTION.root()),
-        ("autoscaling/v1", "Scale") => Some(SCALE.root()),
-        _ => None,
-    }
+    [
+        &resources::EVICTIONS,
+        &resources::SCALES,
+        &resources::TOKEN_REQUESTS,
+    ]
+    .into_iter()
+    .find(|body| body.kind == kind && body.api_version() == api_version)?
+    .shape()
 }
 
 fn message(

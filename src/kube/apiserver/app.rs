@@ -31,6 +31,8 @@ pub struct Settings {
     pub service_network: (Ipv4Addr, u8),
     /// `--service-node-port-range`, inclusive.
     pub node_ports: (u16, u16),
+    /// `--request-timeout`. Clients can only shorten it.
+    pub request_timeout: Duration,
     /// `--event-ttl` in seconds.
     pub event_ttl: i64,
     /// `--kubelet-preferred-address-types`.

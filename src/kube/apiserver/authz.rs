@@ -59,7 +59,11 @@ impl Attributes {
         Self {
             version: info.version.clone(),
             subresource: info.subresource.clone(),
-            field_selector: query.get("fieldSelector").unwrap_or("").to_owned(),
+            field_selector: query
+                .get("fieldSelector")
+                .filter(|_| info.is_collection)
+                .unwrap_or("")
+                .to_owned(),
             path: info.path.clone(),
             ..Self::of(
                 &info.verb,

@@ -2,10 +2,11 @@
 //! roles, the system priority classes.
 //!
 //! Source: `plugin/pkg/auth/authorizer/rbac/bootstrappolicy/policy.go` and the post-start hooks of
-//! 1.37. Existing objects are left as they are, except RBAC's.
+//! 1.37. Existing objects are left as they are, except RBAC's and the Service's ports.
 
 use std::net::Ipv4Addr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use component::{now, uuid};
 use futures_util::future::join_all;
@@ -17,7 +18,11 @@ use serde_json::{Value, json};
 use crate::app::{App, stored};
 use crate::etcd::{EtcdError, Written};
 
+mod endpoints;
 pub mod identity;
+
+/// How often a running server renews its leases and restores its objects.
+const RENEWAL: Duration = Duration::from_secs(10);
 
 /// Adds what the server assigns to a new object.
 pub fn complete(resource: &Resource, mut object: Value) -> Value {
@@ -33,14 +38,32 @@ pub fn complete(resource: &Resource, mut object: Value) -> Value {
     object
 }
 
-fn all(app: &App) -> Vec<(Arc<Resource>, Value)> {
-    let mut objects: Vec<(Arc<Resource>, Value)> = Vec::new();
+/// The objects that come back if they are deleted, without a restart.
+fn essentials(app: &App) -> Vec<(Arc<Resource>, Value)> {
+    let mut objects = Vec::new();
     let mut add = |resource: &Arc<Resource>, object: Value| {
         objects.push((Arc::clone(resource), complete(resource, object)));
     };
     for name in ["default", "kube-system", "kube-public", "kube-node-lease"] {
         add(&resources::NAMESPACES, json!({"metadata": {"name": name}}));
     }
+    let address = Ipv4Addr::from(u32::from(app.settings.service_network.0) + 1).to_string();
+    add(
+        &resources::SERVICES,
+        json!({"metadata": {"name": "kubernetes", "namespace": "default",
+            "labels": {"component": "apiserver", "provider": "kubernetes"}},
+        "spec": {"type": "ClusterIP", "clusterIP": address, "clusterIPs": [address],
+            "ipFamilies": ["IPv4"], "ipFamilyPolicy": "SingleStack",
+            "ports": [{"name": "https", "protocol": "TCP", "port": 443, "targetPort": app.settings.port}]}}),
+    );
+    objects
+}
+
+fn all(app: &App) -> Vec<(Arc<Resource>, Value)> {
+    let mut objects = essentials(app);
+    let mut add = |resource: &Arc<Resource>, object: Value| {
+        objects.push((Arc::clone(resource), complete(resource, object)));
+    };
     for (name, value, description) in [
         (
             "system-cluster-critical",
@@ -59,15 +82,6 @@ fn all(app: &App) -> Vec<(Arc<Resource>, Value)> {
             "value": value, "description": description}),
         );
     }
-    let address = Ipv4Addr::from(u32::from(app.settings.service_network.0) + 1).to_string();
-    add(
-        &resources::SERVICES,
-        json!({"metadata": {"name": "kubernetes", "namespace": "default",
-            "labels": {"component": "apiserver", "provider": "kubernetes"}},
-        "spec": {"type": "ClusterIP", "clusterIP": address, "clusterIPs": [address],
-            "ipFamilies": ["IPv4"], "ipFamilyPolicy": "SingleStack",
-            "ports": [{"name": "https", "protocol": "TCP", "port": 443, "targetPort": app.settings.port}]}}),
-    );
     for object in crate::authz::policy::all() {
         if let Some(kind) = resources::Registry::builtin().by_kind(
             "rbac.authorization.k8s.io/v1",
@@ -82,29 +96,69 @@ fn all(app: &App) -> Vec<(Arc<Resource>, Value)> {
 /// Creates what is missing, and repairs default roles and bindings.
 pub async fn bootstrap(app: &App) -> Result<(), EtcdError> {
     let objects = all(app);
-    let mut writes = Vec::new();
-    for (resource, object) in &objects {
-        let repair: Repair = if resource.group == "rbac.authorization.k8s.io" {
-            reconcile::repaired
-        } else {
-            |_, _| None
+    let writes = objects.iter().map(|(resource, object)| {
+        let repair: Repair = match resource.group.as_str() {
+            "rbac.authorization.k8s.io" => reconcile::repaired,
+            _ if resource.is(&resources::SERVICES) => {
+                |old, new| replaced(old, new, &["spec.ports", "spec.type"])
+            }
+            _ => |_, _| None,
         };
-        // After a restart, nearly everything is in place.
-        let cached = app
-            .cache(resource)
-            .get(&resource.key(object::namespace(object), object::name(object)));
-        if cached.is_none_or(|current| repair(&current, object).is_some()) {
-            writes.push(ensure(app, resource, object, repair));
+        ensure_cached(app, resource, object, repair)
+    });
+    let (written, ()) = tokio::join!(join_all(writes), endpoints::reconcile(app));
+    written.into_iter().collect()
+}
+
+/// Keeps the system namespaces, the Service `kubernetes` and its endpoints in place forever.
+pub async fn maintain(app: Arc<App>) {
+    loop {
+        tokio::time::sleep(RENEWAL).await;
+        for (resource, object) in essentials(&app) {
+            if let Err(error) = ensure_cached(&app, &resource, &object, |_, _| None).await {
+                go::klog::error(&format!(
+                    "unable to create {} {}: {error}",
+                    resource.singular,
+                    object::name(&object)
+                ));
+            }
         }
+        endpoints::reconcile(&app).await;
     }
-    for result in join_all(writes).await {
-        result?;
-    }
-    endpoints(app).await
 }
 
 /// Given the stored object and the expected one, returns what to write, if anything.
 type Repair = fn(&Value, &Value) -> Option<Value>;
+
+/// A [`Repair`] that takes the values at `paths` from `new`.
+fn replaced(old: &Value, new: &Value, paths: &[&str]) -> Option<Value> {
+    let mut merged = old.clone();
+    for path in paths {
+        object::copy(new, &mut merged, path);
+    }
+    (merged != *old).then_some(merged)
+}
+
+/// Like [`ensure`], but trusts the cache, which usually saves reading from etcd.
+async fn ensure_cached(
+    app: &App,
+    resource: &Resource,
+    object: &Value,
+    repair: Repair,
+) -> Result<(), EtcdError> {
+    let key = resource.key(object::namespace(object), object::name(object));
+    let done = match app.cache(resource).get(&key) {
+        Some(current) => repair(&current, object).is_none(),
+        None => matches!(
+            app.etcd.put(&key, stored(object), 0, 0).await?,
+            Written::Done(_)
+        ),
+    };
+    if done {
+        return Ok(());
+    }
+    ensure(app, resource, object, repair).await
+}
 
 /// Creates an object, or repairs the existing one.
 pub async fn ensure(
@@ -114,89 +168,18 @@ pub async fn ensure(
     repair: Repair,
 ) -> Result<(), EtcdError> {
     let key = resource.key(object::namespace(object), object::name(object));
-    let mut written = app.etcd.put(&key, stored(object), 0, 0).await?;
-    while matches!(written, Written::Lost) {
-        let (found, _) = app.etcd.get(&key).await?;
-        let (new, revision) = match &found {
+    loop {
+        let (new, revision) = match app.etcd.get(&key).await?.0 {
             None => (Some(object.clone()), 0),
             Some(kv) => {
-                let current = crate::cache::decode(kv);
+                let current = crate::cache::decode(&kv);
                 let new = current.and_then(|current| repair(&current, object));
                 (new, kv.mod_revision)
             }
         };
-        let Some(new) = new else { break };
-        written = app.etcd.put(&key, stored(&new), revision, 0).await?;
-    }
-    Ok(())
-}
-
-/// The endpoints of `kubernetes.default`: this server's address, beside those of
-/// other servers.
-async fn endpoints(app: &App) -> Result<(), EtcdError> {
-    let address = app.settings.advertise.to_string();
-    let port = app.settings.port;
-    let meta = |label: &str, value: &str| json!({"name": "kubernetes", "namespace": "default", "labels": {label: value}});
-    let ports = json!([{"name": "https", "port": port, "protocol": "TCP"}]);
-    let endpoints = json!({"metadata": meta("endpointslice.kubernetes.io/skip-mirror", "true"),
-        "subsets": [{"addresses": [{"ip": address}], "ports": ports}]});
-    let slice = json!({"metadata": meta("kubernetes.io/service-name", "kubernetes"),
-        "addressType": "IPv4", "ports": ports,
-        "endpoints": [{"addresses": [address], "conditions": {"ready": true}}]});
-    for (resource, object) in [
-        (&resources::ENDPOINTS, endpoints),
-        (&resources::ENDPOINT_SLICES, slice),
-    ] {
-        let key = resource.key("default", "kubernetes");
-        // Other API servers may be starting too, so retry on conflict.
-        while !add_to(app, resource, &key, &object, &address).await? {}
-    }
-    Ok(())
-}
-
-/// Adds `address` to the object at `key`, or creates `object`. Returns false on a write conflict.
-async fn add_to(
-    app: &App,
-    resource: &Resource,
-    key: &str,
-    object: &Value,
-    address: &str,
-) -> Result<bool, EtcdError> {
-    let (found, _) = app.etcd.get(key).await?;
-    let (bytes, revision) = match found {
-        None => (stored(&complete(resource, object.clone())), 0),
-        Some(kv) => {
-            let Some(mut current) = crate::cache::decode(&kv) else {
-                return Ok(true);
-            };
-            if !add_address(&mut current, address) {
-                return Ok(true);
-            }
-            (stored(&current), kv.mod_revision)
+        let Some(new) = new else { return Ok(()) };
+        if let Written::Done(_) = app.etcd.put(&key, stored(&new), revision, 0).await? {
+            return Ok(());
         }
-    };
-    let written = app.etcd.put(key, bytes, revision, 0).await?;
-    Ok(matches!(written, Written::Done(_)))
-}
-
-/// Adds this server's address to an Endpoints or EndpointSlice; false if it is there.
-fn add_address(object: &mut Value, address: &str) -> bool {
-    if let Some(list) = object.get_mut("endpoints").and_then(Value::as_array_mut) {
-        if list
-            .iter()
-            .any(|e| object::list(e, "addresses").iter().any(|a| a == address))
-        {
-            return false;
-        }
-        list.push(json!({"addresses": [address], "conditions": {"ready": true}}));
-        return true;
     }
-    let Some(list) = object["subsets"][0]["addresses"].as_array_mut() else {
-        return false;
-    };
-    if list.iter().any(|a| a["ip"] == address) {
-        return false;
-    }
-    list.push(json!({"ip": address}));
-    true
 }

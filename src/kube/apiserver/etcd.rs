@@ -422,18 +422,21 @@ impl Etcd {
         {
             return Ok(id);
         }
+        let id = self.grant(ttl + 60).await?;
+        *shared = Some((id, Instant::now()));
+        Ok(id)
+    }
+
+    /// A new lease of `ttl` seconds.
+    pub async fn grant(&self, ttl: i64) -> Result<i64, EtcdError> {
         let response = self
             .call(self.timeout, |channel| async move {
-                let request = pb::LeaseGrantRequest {
-                    ttl: ttl + 60,
-                    id: 0,
-                };
+                let request = pb::LeaseGrantRequest { ttl, id: 0 };
                 pb::lease_client::LeaseClient::new(channel)
                     .lease_grant(request)
                     .await
             })
             .await?;
-        *shared = Some((response.id, Instant::now()));
         Ok(response.id)
     }
 

@@ -3,8 +3,9 @@
 
 use std::net::IpAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
-use http::{HeaderMap, Request, Response};
+use http::{HeaderMap, Request, Response, Version};
 use net::http::{Body, Incoming};
 use net::tls::Certificate;
 
@@ -26,7 +27,11 @@ pub struct Peer {
 }
 
 /// Handles one request.
-pub async fn handle(app: Arc<App>, peer: Arc<Peer>, request: Request<Incoming>) -> Response<Body> {
+pub async fn handle(
+    app: Arc<App>,
+    peer: Arc<Peer>,
+    mut request: Request<Incoming>,
+) -> Response<Body> {
     let (uri, headers) = (request.uri(), request.headers());
     let yaml = Accept::parse(headers).is_some_and(|accept| accept.yaml);
     let pretty = rest::route::wants_pretty(&request);
@@ -57,12 +62,15 @@ pub async fn handle(app: Arc<App>, peer: Arc<Peer>, request: Request<Incoming>) 
                 info,
                 query,
                 Arc::clone(&notes),
-                request,
+                &mut request,
             ))
             .await
         }
         Err(failure) => Err(failure),
     };
+    if request.version() < Version::HTTP_2 {
+        discard(request.into_body()).await;
+    }
     let mut response = answer.unwrap_or_else(|failure| rest::failure(&failure, yaml));
     if pretty {
         response = rest::route::indent(response).await;
@@ -75,6 +83,13 @@ pub async fn handle(app: Arc<App>, peer: Arc<Peer>, request: Request<Incoming>) 
         Some(trail) => trail.finish(response).await,
         None => response,
     }
+}
+
+/// Reads a body that no handler wanted. Otherwise an HTTP/1 connection would be closed without
+/// notice, and the client's next request would fail.
+async fn discard(mut body: Incoming) {
+    let to_end = async { while let Ok(Some(_)) = net::http::chunk(&mut body).await {} };
+    let _ = tokio::time::timeout(Duration::from_secs(5), to_end).await;
 }
 
 /// The user that the request runs as, if that user may make it.

@@ -23,6 +23,8 @@ pub struct RequestInfo {
     pub subresource: String,
     /// Name; empty for collections.
     pub name: String,
+    /// Whether the path has no name. A field selector may still supply one.
+    pub is_collection: bool,
     /// The whole path.
     pub path: String,
     /// What follows the subresource (proxy paths).
@@ -86,8 +88,9 @@ impl RequestInfo {
                 "delete" => info.verb = "deletecollection".to_string(),
                 _ => {}
             }
+            info.is_collection = true;
             // A list of one name is authorized as an access to that name.
-            if matches!(info.verb.as_str(), "list" | "watch" | "deletecollection")
+            if matches!(info.verb.as_str(), "list" | "watch")
                 && let Some(selector) = query.get("fieldSelector")
                 && let Ok(selector) = kube_api::selector::FieldSelector::parse(selector)
                 && let Some(name) = selector.wanted("metadata.name")

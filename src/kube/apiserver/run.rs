@@ -42,7 +42,7 @@ const FLAGS: Table = Table {
         ("api-audiences", Kind::Value),
         (
             "apiserver-count",
-            Kind::Accepted("endpoints are merged, not counted"),
+            Kind::Accepted("endpoints follow the servers' leases"),
         ),
         ("audit-log-compress", Kind::Switch),
         ("audit-log-format", Kind::Value),
@@ -104,10 +104,7 @@ const FLAGS: Table = Table {
             "proxy-client-key-file",
             Kind::Accepted("API aggregation is not implemented"),
         ),
-        (
-            "request-timeout",
-            Kind::Accepted("requests time out when etcd does not respond"),
-        ),
+        ("request-timeout", Kind::Duration),
         ("requestheader-allowed-names", Kind::Value),
         ("requestheader-client-ca-file", Kind::Value),
         ("requestheader-extra-headers-prefix", Kind::Value),
@@ -185,9 +182,16 @@ fn network(text: &str) -> Result<(Ipv4Addr, u8), String> {
     let (address, bits) = first.split_once('/').ok_or_else(wrong)?;
     let address: Ipv4Addr = address.parse().map_err(|_| wrong())?;
     let bits: u8 = bits.parse().map_err(|_| wrong())?;
-    match bits { ..=29 => Ok((address, bits)),
-30..=32 => Err("error determining service IP ranges for primary service cidr: the service cluster IP range must be at least 8 IP addresses".into()),
-_ => Err(wrong()) }
+    let too_small = "error determining service IP ranges for primary service cidr: \
+        the service cluster IP range must be at least 8 IP addresses";
+    match bits {
+        ..=29 => {
+            let hosts = u32::MAX >> bits;
+            Ok((address & Ipv4Addr::from(!hosts), bits))
+        }
+        30..=32 => Err(too_small.into()),
+        _ => Err(wrong()),
+    }
 }
 
 fn settings(flags: &Flags) -> Result<Settings, String> {
@@ -231,6 +235,7 @@ fn settings(flags: &Flags) -> Result<Settings, String> {
                 .unwrap_or("10.0.0.0/24"),
         )?,
         node_ports,
+        request_timeout: Duration::from_millis(flags.duration_ms("request-timeout", 60_000)),
         event_ttl: i64::try_from(flags.duration_ms("event-ttl", 3_600_000) / 1000).unwrap_or(3600),
         address_types: types,
         max_token_seconds: i64::try_from(
@@ -364,6 +369,7 @@ async fn populate(app: Arc<App>, flags: Flags) {
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
     app.bootstrapped.store(true, Ordering::Relaxed);
+    tokio::spawn(bootstrap::maintain(Arc::clone(&app)));
     tokio::spawn(async move { bootstrap::identity::publish(&app, &flags).await });
 }
 
@@ -376,6 +382,7 @@ async fn fill_caches(app: &App) {
         &resources::ROLES,
         &resources::ROLE_BINDINGS,
         &resources::SERVICE_ACCOUNTS,
+        &resources::SERVICES,
         &resources::PODS,
         &resources::NAMESPACES,
         &resources::RESOURCE_QUOTAS,

@@ -25,7 +25,7 @@ pub async fn answer(
     info: RequestInfo,
     query: Query,
     notes: Arc<Notes>,
-    request: Request<Incoming>,
+    request: &mut Request<Incoming>,
 ) -> Answer {
     let headers = request.headers();
     // Discovery forms carry parameters that no object has.

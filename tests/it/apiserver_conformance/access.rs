@@ -46,7 +46,7 @@ fn a_kubeadm_server_admits_what_the_reference_does() {
         let policy = default_policy(server);
         let mut transcript = rows::run(
             server,
-            &tables("common users nodes admission quota pod-security"),
+            &tables("common users nodes admission quota pod-security subresources"),
         );
         transcript.add_lines("default roles and bindings", policy);
         transcript

@@ -167,6 +167,60 @@ fn patch_cases() -> Vec<Case> {
     ]
 }
 
+/// Small requests that could take quadratic time or memory, or worse.
+fn amplifying_cases(server: &Server) -> Vec<Case> {
+    const PODS: &str = "/api/v1/namespaces/default/pods";
+    const RBAC: &str = "/apis/rbac.authorization.k8s.io/v1/namespaces/default";
+    let list = |field: &str, count, item| format!("{field}: [{}]", numbered(count, item, ","));
+    let object = |path: &str, fields: &str| {
+        post(path, "yaml", format!("{{metadata: {{name: b}}, {fields}}}"))
+    };
+    let pod = |path: &str, fields: &str| {
+        object(
+            path,
+            &format!("spec: {{containers: [{{name: c, image: i, {fields}}}]}}"),
+        )
+    };
+    let ports = list("ports", 3000, "{name: old#, containerPort: @}");
+    let binding = "roleRef: {kind: ClusterRole, name: system:aggregate-to-admin}, subjects: [{kind: User, name: ann}]";
+    for request in [
+        post(
+            "/api/v1/namespaces/default/serviceaccounts",
+            "yaml",
+            "metadata: {name: default}",
+        ),
+        object(&format!("{RBAC}/rolebindings"), binding),
+        pod(PODS, &ports),
+    ] {
+        assert_eq!(server.send(&request).status, 201, "{}", request.path);
+    }
+    let mut update = pod(&format!("{PODS}/b"), &ports.replace("old", "new"));
+    update.method = "PUT".into();
+    let rule =
+        ["apiGroups", "resources", "resourceNames", "verbs"].map(|field| list(field, 40, "a#"));
+    let mut role = object(
+        &format!("{RBAC}/roles"),
+        &format!("rules: [{{{}}}]", rule.join(",")),
+    );
+    role.user = "ann".into();
+    let owners = list("ownerReferences", 2000, "{uid: u#, controller: true}");
+    let mounts = [
+        list("volumeMounts", 4500, "{name: a, mountPath: a#}"),
+        list("volumeDevices", 4500, "{name: b, devicePath: b#}"),
+    ];
+    let spread = list("topologySpreadConstraints", 9000, "{topologyKey: a#}");
+    vec![
+        (role, "too many RBAC permissions"),
+        (update, "too large to show"),
+        (
+            post(MAPS, "yaml", format!("metadata: {{{owners}}}")),
+            "Only one reference",
+        ),
+        (pod(PODS, &mounts.join(",")), "Not found"),
+        (object(PODS, &format!("spec: {{{spread}}}")), "maxSkew"),
+    ]
+}
+
 /// The CPU time in hundredths of a second, and the peak resident size in MiB.
 fn usage(server: &Server) -> (u64, u64) {
     let words = |file: &str, after: &str| -> Vec<u64> {
@@ -187,9 +241,15 @@ fn hostile_requests_are_refused_within_bounds() {
     let created = server.send(&post(MAPS, "json", r#"{"metadata":{"name":"a"}}"#));
     assert_eq!(created.status, 201);
     let (mut report, mut passed) = (String::new(), true);
-    for (request, expected) in [json_cases(), yaml_cases(), protobuf_cases(), patch_cases()]
-        .into_iter()
-        .flatten()
+    for (request, expected) in [
+        json_cases(),
+        yaml_cases(),
+        protobuf_cases(),
+        patch_cases(),
+        amplifying_cases(&server),
+    ]
+    .into_iter()
+    .flatten()
     {
         let before = usage(&server).0;
         let status = server.send(&request).json();

@@ -30,8 +30,12 @@ kubectl cordon controlplane; systemctl restart kubelet
 for reason in Starting NodeHasSufficientMemory NodeReady RegisteredNode NodeNotSchedulable; do
   until_ok "kubectl describe node controlplane | grep 'Normal  *$reason '"
 done
+until_ok 'kubectl --as=system:anonymous get --raw /api/v1/namespaces/kube-public/configmaps/cluster-info |
+  grep -F "certificate-authority-data: $(base64 -w0 /etc/kubernetes/pki/ca.crt)"'
+until_ok 'kubectl get cs scheduler | grep -w Healthy'
 sed -i 's/:v1.36.*/:v0.0.0-broken/' kube-scheduler.yaml
 until_ok 'kubectl -n kube-system get pod kube-scheduler-controlplane | grep ImagePull'
+until_ok 'kubectl get cs scheduler | grep "Unhealthy.*10259: connect: connection refused"'
 sed -i 's/:v1.36.*/:v1.37.1/' kube-apiserver.yaml
 until_ok 'kubectl version | grep "Server Version: v1.37.1"'
 sed -i /--etcd-cafile/d kube-apiserver.yaml

@@ -70,6 +70,27 @@ fn rights(rule: &Value) -> Vec<Right> {
     found
 }
 
+/// Estimates the memory that [`missing`] needs for these rules, which grows with the product of
+/// their lists' lengths.
+pub fn expanded_bytes(rules: &[Value]) -> usize {
+    const BYTES_PER_RIGHT: usize = 256;
+    let sizes = rules.iter().map(|rule| {
+        let (mut count, mut bytes) = (1_usize, BYTES_PER_RIGHT);
+        for field in [
+            "apiGroups",
+            "resources",
+            "resourceNames",
+            "nonResourceURLs",
+            "verbs",
+        ] {
+            count = count.saturating_mul(list(rule, field).len().max(1));
+            bytes += words(rule, field).map(str::len).max().unwrap_or(0);
+        }
+        count.saturating_mul(bytes)
+    });
+    sizes.fold(0, usize::saturating_add)
+}
+
 impl Right {
     /// Whether a rule includes it.
     fn within(&self, rule: &Value) -> bool {

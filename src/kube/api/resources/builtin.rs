@@ -444,6 +444,13 @@ pub static SCALES: LazyLock<Resource> = LazyLock::new(|| {
     of::<api::autoscaling::v1::Scale>().table(workload::scale, &columns)
 });
 
+/// The body of the `eviction` subresource.
+pub static EVICTIONS: LazyLock<Resource> = LazyLock::new(of::<api::policy::v1::Eviction>);
+
+/// The body of the `token` subresource.
+pub static TOKEN_REQUESTS: LazyLock<Resource> =
+    LazyLock::new(of::<api::authentication::v1::TokenRequest>);
+
 // What several kinds have in common.
 
 const CREATE: &[&str] = &["create"];

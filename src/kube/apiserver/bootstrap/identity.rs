@@ -1,20 +1,15 @@
 //! What an API server publishes about itself in `kube-system`: its Lease, and its authentication
 //! settings for extension servers.
 
-use std::time::Duration;
-
 use kube_api::flags::Flags;
-use kube_api::object::set;
 use kube_api::resources::{CONFIG_MAPS, LEASES};
 use kube_api::time::rfc3339_micro;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
-use super::{complete, ensure};
+use super::{RENEWAL, complete, ensure, replaced};
 use crate::app::App;
 use crate::config_file;
-
-const RENEWAL: Duration = Duration::from_secs(10);
 
 /// Keeps the objects up to date forever.
 pub async fn publish(app: &App, flags: &Flags) {
@@ -39,9 +34,15 @@ pub async fn publish(app: &App, flags: &Flags) {
             json!({"since": now.get(..10)}),
         );
         let written = tokio::try_join!(
-            ensure(app, &LEASES, &lease, |old, new| replaced(old, new, "spec")),
+            ensure(app, &LEASES, &lease, |old, new| replaced(
+                old,
+                new,
+                &["spec"]
+            )),
             ensure(app, &CONFIG_MAPS, &settings, |old, new| replaced(
-                old, new, "data"
+                old,
+                new,
+                &["data"]
             )),
             ensure(app, &CONFIG_MAPS, &tracking, |_, _| None),
         );
@@ -50,12 +51,6 @@ pub async fn publish(app: &App, flags: &Flags) {
         }
         tokio::time::sleep(RENEWAL).await;
     }
-}
-
-fn replaced(old: &Value, new: &Value, field: &str) -> Option<Value> {
-    let mut merged = old.clone();
-    set(&mut merged, field, new[field].clone());
-    (merged != *old).then_some(merged)
 }
 
 /// `apiserver-` and 128 bits of a hash of the host name, in base 32.

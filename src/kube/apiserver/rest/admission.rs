@@ -5,19 +5,25 @@ use kube_api::resources::{self, Resource};
 use serde_json::{Value, json};
 use tokio::sync::MutexGuard;
 
-use super::{Context, services};
+use super::{Context, codec, create, services};
 use crate::admission::{Operation, Request, name_of};
-use crate::authz::Attributes;
+use crate::authz::{Attributes, Decision};
 use crate::status::Failure;
 
 impl Context {
-    /// Permission to update or patch doesn't imply permission to create.
-    pub async fn authorize_create(&self) -> Result<(), Failure> {
+    /// Authorizes this request as if its verb were `create`.
+    async fn as_create(&self) -> (Attributes, Decision) {
         let wanted = Attributes {
             verb: "create".into(),
             ..Attributes::of_request(&self.info, &self.query)
         };
         let decision = self.app.authorizer.authorize(&self.user, &wanted).await;
+        (wanted, decision)
+    }
+
+    /// Permission to update or patch doesn't imply permission to create.
+    pub async fn authorize_create(&self) -> Result<(), Failure> {
+        let (wanted, decision) = self.as_create().await;
         if decision.allowed {
             Ok(())
         } else {
@@ -60,6 +66,20 @@ impl Context {
     }
 }
 
+/// Decodes and admits a body of `kind` that is posted to a subresource of `resource`.
+pub async fn posted(
+    context: &Context,
+    resource: &Resource,
+    kind: &Resource,
+    bytes: &[u8],
+) -> Result<Value, Failure> {
+    let mut body = codec::object(context, kind, bytes)?;
+    let request = context.admission(Operation::Create, resource, &body, &Value::Null);
+    create::place(context, resource, &mut body)?;
+    request.admit(&mut body).await?;
+    Ok(body)
+}
+
 /// Admits the deletion of `old`.
 pub async fn delete(
     context: &Context,
@@ -86,6 +106,15 @@ pub async fn connect(context: &Context, resource: &Resource) -> Result<(), Failu
         "portforward" => "PodPortForwardOptions",
         _ => return Ok(()),
     };
+    // A WebSocket is opened with GET, but permission to read must not be enough to run commands.
+    let (_, decision) = context.as_create().await;
+    if !decision.allowed {
+        return Err(Failure::forbidden(
+            resource,
+            &context.info.name,
+            &decision.reason,
+        ));
+    }
     let query = &context.query;
     let mut options = json!({"apiVersion": "v1", "kind": kind,
         "container": query.get("container"), "command": query.all("command")});
@@ -117,19 +146,21 @@ pub async fn on_create<'a>(
             }
         }
     }
-    allocate(context, resource, object).await
+    allocate(context, resource, object, &Value::Null).await
 }
 
-/// Allocates a Service's addresses and ports. The guard is held until it is written.
+/// Allocates a Service's addresses and ports. The guard is held until it is written. `old` is
+/// null for a new object.
 pub async fn allocate<'a>(
     context: &'a Context,
     resource: &Resource,
     object: &mut Value,
+    old: &Value,
 ) -> Result<Option<MutexGuard<'a, ()>>, Failure> {
     if !resource.is(&resources::SERVICES) {
         return Ok(None);
     }
     let guard = context.app.allocation.lock().await;
-    services::allocate(context, resource, object).await?;
+    services::allocate(context, resource, object, old).await?;
     Ok(Some(guard))
 }

@@ -2,7 +2,7 @@
 
 use go::json::{MAX_DEPTH, type_name};
 use kube_api::object::{self, text};
-use kube_api::resources::{Registry, Resource};
+use kube_api::resources::{EVICTIONS, Registry, Resource};
 use serde_json::{Value, json};
 
 use super::Context;
@@ -160,6 +160,10 @@ pub fn object(context: &Context, resource: &Resource, bytes: &[u8]) -> Result<Va
             "the object provided is unrecognized (must be of type {wanted}): {why} ({start})"
         ))
     })?;
+    // Old clients still send this version, which has the same fields.
+    if resource.is(&EVICTIONS) && value["apiVersion"] == "policy/v1beta1" {
+        value["apiVersion"] = resource.api_version().into();
+    }
     let (given, kind) = type_of(resource, &value);
     let refuse = |why| {
         let version = given.rsplit('/').next().unwrap_or_default();

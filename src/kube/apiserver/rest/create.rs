@@ -11,7 +11,7 @@ use crate::app::suffix;
 use crate::status::Failure;
 
 /// Puts a new object in the namespace of the request.
-fn place(context: &Context, resource: &Resource, object: &mut Value) -> Result<(), Failure> {
+pub fn place(context: &Context, resource: &Resource, object: &mut Value) -> Result<(), Failure> {
     let namespace = &context.info.namespace;
     if resource.namespaced {
         let given = object::namespace(object);
@@ -112,10 +112,18 @@ pub async fn create_value(
     };
     drop(allocation);
     if created {
-        Ok(object)
-    } else {
-        Err(Failure::already_exists(resource, &name))
+        return Ok(object);
     }
+    let mut failure = Failure::already_exists(resource, &name);
+    if let Ok(Some((existing, _))) = context
+        .app
+        .read(resource, &context.info.namespace, &name)
+        .await
+        && object::deleting(&existing)
+    {
+        failure.message.insert_str(0, "object is being deleted: ");
+    }
+    Err(failure)
 }
 
 /// Applies the kind's strategy and validates the result. `old` is `None` on creation.

@@ -170,7 +170,8 @@ fn mark(resource: &Resource, object: &mut Value, seconds: i64) {
     }
 }
 
-fn preconditions(resource: &Resource, old: &Value, options: &Value) -> Result<(), Failure> {
+/// Checks the UID and resource version that the options expect.
+pub fn preconditions(resource: &Resource, old: &Value, options: &Value) -> Result<(), Failure> {
     for (field, title, guess) in [
         ("uid", "UID", "deleted and then recreated"),
         ("resourceVersion", "ResourceVersion", "modified"),

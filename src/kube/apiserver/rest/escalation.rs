@@ -14,6 +14,8 @@ use crate::authz::{Attributes, rbac};
 use crate::status::Failure;
 
 const RBAC: &str = "rbac.authorization.k8s.io";
+/// Room for about 50,000 combinations of group, resource, name and verb.
+const MAX_EXPANDED_BYTES: usize = 16 << 20;
 
 /// Refuses a Role or binding that would give more than its writer has. `old` is the object before
 /// the change; `None` if it is new.
@@ -130,6 +132,9 @@ impl Held {
 
     /// Fails with a list of the permissions in `wanted` that the user lacks.
     fn cover(&self, context: &Context, wanted: &[Value]) -> Result<(), String> {
+        if cover::expanded_bytes(wanted) > MAX_EXPANDED_BYTES {
+            return Err("too many RBAC permissions to check; granting them requires the escalate or bind verb".into());
+        }
         let lacking = cover::missing(&self.rules, wanted);
         if lacking.is_empty() {
             return Ok(());

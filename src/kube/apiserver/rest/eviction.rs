@@ -21,7 +21,7 @@ const ATTEMPTS: usize = 20;
 ///
 /// # Errors
 /// The budget is exhausted, or the Pod matches several budgets.
-pub async fn allow(context: &Context, pod: &Value) -> Result<(), Failure> {
+pub async fn allow(context: &Context, pod: &Value, dry_run: bool) -> Result<(), Failure> {
     let over = matches!(
         text(pod, "status.phase"),
         "Succeeded" | "Failed" | "Pending"
@@ -43,7 +43,7 @@ pub async fn allow(context: &Context, pod: &Value) -> Result<(), Failure> {
         .collect();
     match mine[..] {
         [] => Ok(()),
-        [budget] => take(context, budgets, object::name(budget), pod).await,
+        [budget] => take(context, budgets, object::name(budget), pod, dry_run).await,
         _ => Err(Failure::new(
             500,
             "InternalError",
@@ -58,6 +58,7 @@ async fn take(
     budgets: &Resource,
     name: &str,
     pod: &Value,
+    dry_run: bool,
 ) -> Result<(), Failure> {
     let namespace = object::namespace(pod);
     for _ in 0..ATTEMPTS {
@@ -67,7 +68,7 @@ async fn take(
         let Some(less) = with_one_less(&budget, pod)? else {
             return Ok(());
         };
-        if context.query.dry_run() {
+        if dry_run {
             return Ok(());
         }
         let key = budgets.key(namespace, name);

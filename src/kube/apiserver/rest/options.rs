@@ -181,3 +181,34 @@ pub fn check_deletion(options: &Value) -> Result<(), Failure> {
 pub fn is_dry(options: &Value) -> bool {
     !list(options, "dryRun").is_empty()
 }
+
+/// Checks the options of a request for a container's log.
+pub fn check_log(context: &Context) -> Result<(), Failure> {
+    let (query, mut errors) = (&context.query, Vec::new());
+    for (name, least, why) in [
+        ("tailLines", 0, "must be greater than or equal to 0"),
+        ("limitBytes", 1, "must be greater than 0"),
+        ("sinceSeconds", 1, "must be greater than 0"),
+    ] {
+        let Some(given) = query.get(name) else {
+            continue;
+        };
+        let number = go::strconv::parse_i64(given.as_bytes(), 10)
+            .map_err(|error| Failure::bad_request(error.to_string()))?;
+        if name == "sinceSeconds" && query.get("sinceTime").is_some() {
+            let why = "at most one of `sinceTime` or `sinceSeconds` may be specified";
+            errors.push(FieldError::forbidden("[]", why));
+        } else if number < least {
+            errors.push(FieldError::invalid(name, &number.into(), why));
+        }
+    }
+    if errors.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::invalid_kind(
+        "",
+        "PodLogOptions",
+        &context.info.name,
+        &errors,
+    ))
+}

@@ -27,9 +27,9 @@ fn kubelet_address(context: &Context, node: &Value) -> Option<(String, u16)> {
     Some((address, u16::try_from(port).unwrap_or(10250)))
 }
 
-/// The container a request means: the named one, the default one, or the only one.
+/// The container a request means: the named one, or the only one.
 fn container(context: &Context, pod: &Value) -> Result<String, Failure> {
-    let names: Vec<&str> = ["containers", "initContainers", "ephemeralContainers"]
+    let names: Vec<&str> = ["initContainers", "containers", "ephemeralContainers"]
         .iter()
         .flat_map(|group| list(pod, &format!("spec.{group}")))
         .map(|c| text(c, "name"))
@@ -43,31 +43,12 @@ fn container(context: &Context, pod: &Value) -> Result<String, Failure> {
             "container {wanted} is not valid for pod {pod_name}"
         )));
     }
-    let containers: Vec<&str> = list(pod, "spec.containers")
-        .iter()
-        .map(|c| text(c, "name"))
-        .collect();
-    let default = object::annotation(pod, "kubectl.kubernetes.io/default-container");
-    match containers.as_slice() {
-        [only] => Ok((*only).to_string()),
-        all if all.contains(&default) => Ok(default.to_string()),
-        all => {
-            let inits: Vec<&str> = list(pod, "spec.initContainers")
-                .iter()
-                .map(|c| text(c, "name"))
-                .collect();
-            let mut message = format!(
-                "a container name must be specified for pod {pod_name}, choose one of: [{}]",
-                all.join(" ")
-            );
-            if !inits.is_empty() {
-                message.push_str(&format!(
-                    " or one of the init containers: [{}]",
-                    inits.join(" ")
-                ));
-            }
-            Err(Failure::bad_request(message))
-        }
+    match list(pod, "spec.containers") {
+        [only] => Ok(text(only, "name").to_owned()),
+        _ => Err(Failure::bad_request(format!(
+            "a container name must be specified for pod {pod_name}, choose one of: [{}]",
+            names.join(" ")
+        ))),
     }
 }
 
@@ -75,9 +56,12 @@ fn container(context: &Context, pod: &Value) -> Result<String, Failure> {
 pub async fn to_kubelet(
     context: &Context,
     resource: &Resource,
-    request: Request<Incoming>,
+    request: &mut Request<Incoming>,
 ) -> Answer {
     let (namespace, name) = (&context.info.namespace, &context.info.name);
+    if context.info.subresource == "log" {
+        super::options::check_log(context)?;
+    }
     let found = context.app.read(resource, namespace, name).await?;
     let (pod, _) = found.ok_or_else(|| Failure::not_found(resource, name))?;
     let node_name = text(&pod, "spec.nodeName");
@@ -90,7 +74,9 @@ pub async fn to_kubelet(
     if node_name.is_empty() {
         if subresource == "log" {
             // The Pod isn't running yet, so the log is empty.
-            return Ok(super::text(200, ""));
+            let mut response = super::text(204, "");
+            response.headers_mut().clear();
+            return Ok(response);
         }
         return Err(Failure::bad_request(format!(
             "pod {name} does not have a host assigned"
@@ -98,7 +84,8 @@ pub async fn to_kubelet(
     }
     let nodes = &resources::NODES;
     let Some(node) = context.app.lookup(nodes, "", node_name).await? else {
-        return Err(Failure::not_found(nodes, node_name));
+        // Kubernetes names the wrong kind here.
+        return Err(Failure::not_found(resource, node_name));
     };
     let Some((host, port)) = kubelet_address(context, &node) else {
         return Err(Failure::internal(format!(
@@ -153,7 +140,7 @@ fn kubelet_query(query: &str, subresource: &str) -> String {
 
 async fn pass_on(
     context: &Context,
-    mut request: Request<Incoming>,
+    request: &mut Request<Incoming>,
     host: &str,
     port: u16,
     uri: &str,

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use http::{Method, Request, Response};
 use http_body_util::BodyExt;
 use kube_api::resources::{self, Resource};
@@ -18,28 +17,26 @@ use super::{
 use crate::request::{MEDIA_TYPES, Query, RequestInfo};
 use crate::status::Failure;
 
-/// Clients can only shorten this, with `timeout`.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
-
 /// Handles a request within its timeout.
-pub async fn route(context: &Context, request: Request<Incoming>) -> Answer {
+pub async fn route(context: &Context, request: &mut Request<Incoming>) -> Answer {
     let work = Box::pin(async {
         if context.info.is_resource {
             dispatch(context, request).await
         } else {
-            plain_path(context, &request.into_parts().0).await
+            plain_path(context, request).await
         }
     });
     if is_stream(&context.info) {
         return work.await;
     }
+    let limit = context.app.settings.request_timeout;
     let nanos = context
         .query
         .get("timeout")
         .map_or(Ok(0), go::parse_duration);
     let timeout = match nanos {
-        Ok(nanos @ 1..) => Duration::from_nanos(nanos.cast_unsigned()).min(REQUEST_TIMEOUT),
-        Ok(_) => REQUEST_TIMEOUT,
+        Ok(nanos @ 1..) => Duration::from_nanos(nanos.cast_unsigned()).min(limit),
+        Ok(_) => limit,
         Err(why) => {
             return Err(Failure::bad_request(format!(
                 "invalid timeout specified in the request URL - {why}"
@@ -103,11 +100,11 @@ pub async fn indent(response: Response<Body>) -> Response<Body> {
     Response::from_parts(head, body)
 }
 
-async fn plain_path(context: &Context, request: &http::request::Parts) -> Answer {
-    let (path, headers) = (&context.info.path, &request.headers);
+async fn plain_path(context: &Context, request: &Request<Incoming>) -> Answer {
+    let (path, headers) = (&context.info.path, request.headers());
     match path.trim_matches('/').split('/').next() {
         Some("healthz" | "livez" | "readyz") => health::health(context, path).await,
-        _ if !matches!(request.method, Method::GET | Method::HEAD) => {
+        _ if !matches!(*request.method(), Method::GET | Method::HEAD) => {
             Err(Failure::method_not_allowed())
         }
         Some("version") => Ok(health::version()),
@@ -153,7 +150,11 @@ fn check_path(info: &RequestInfo, resource: &Resource) -> Result<(), Failure> {
         .find(|own| own.name == info.subresource);
     let exists = match subresource {
         Some(found) => info.rest.is_empty() || found.name == "proxy",
-        None => info.subresource.is_empty() && (!by_name || resource.supports("get")),
+        None => {
+            info.subresource.is_empty()
+                && info.rest.is_empty()
+                && (!by_name || resource.supports("get"))
+        }
     };
     if !in_scope || !exists {
         return Err(Failure::no_such_path());
@@ -186,7 +187,7 @@ fn check_path(info: &RequestInfo, resource: &Resource) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn dispatch(context: &Context, request: Request<Incoming>) -> Answer {
+async fn dispatch(context: &Context, request: &mut Request<Incoming>) -> Answer {
     let (info, registry) = (&context.info, context.app.kinds.current());
     let Some(resource) = registry.by_path(&info.group, &info.version, &info.resource) else {
         return unknown(context);
@@ -257,10 +258,14 @@ async fn bind(context: &Context, body: &[u8]) -> Answer {
     subresources::bind(&inner, &resources::PODS, body).await
 }
 
-async fn read_body(request: Request<Incoming>) -> Result<Bytes, Failure> {
-    let body = net::http::read(request.into_body(), MAX_BODY_BYTES).await;
-    body.map_err(|error| match error.kind {
-        net::ErrorKind::TooLarge => Failure::too_large(&format!("limit is {MAX_BODY_BYTES}")),
-        _ => Failure::bad_request(error.to_string()),
-    })
+async fn read_body(request: &mut Request<Incoming>) -> Result<Vec<u8>, Failure> {
+    let mut body = Vec::new();
+    let broken = |error: net::Error| Failure::bad_request(error.to_string());
+    while let Some(chunk) = net::http::chunk(request.body_mut()).await.map_err(broken)? {
+        if body.len() + chunk.len() > MAX_BODY_BYTES {
+            return Err(Failure::too_large(&format!("limit is {MAX_BODY_BYTES}")));
+        }
+        body.extend_from_slice(&chunk);
+    }
+    Ok(body)
 }

@@ -13,9 +13,11 @@ use serde_json::{Value, json};
 use super::Context;
 use crate::status::Failure;
 
+/// Whether an address is in the network, and is neither its first nor its last.
 fn in_network(network: (Ipv4Addr, u8), address: Ipv4Addr) -> bool {
     let mask = u32::MAX.checked_shl(32 - u32::from(network.1)).unwrap_or(0);
-    u32::from(address) & mask == u32::from(network.0) & mask
+    let first = u32::from(network.0) & mask;
+    (first + 1..first | !mask).contains(&address.into())
 }
 
 /// On update, keeps allocated values that the client omitted, and drops defaulted fields that the
@@ -90,11 +92,12 @@ fn keep_node_ports(old: &Value, new: &mut Value) {
             object::remove(port, "nodePort");
         }
     } else if gets_node_ports(old) && gets_node_ports(new) {
+        let before: HashMap<_, _> = list(old, "spec.ports")
+            .iter()
+            .filter_map(|port| Some((text(port, "name"), port["nodePort"].as_i64()?)))
+            .collect();
         for port in ports_mut(new) {
-            let before = list(old, "spec.ports")
-                .iter()
-                .find(|old| old["name"] == *at(port, "name"));
-            if let Some(number) = before.and_then(|old| old["nodePort"].as_i64())
+            if let Some(&number) = before.get(text(port, "name"))
                 && !used.contains(&number)
             {
                 object::set_default(port, "nodePort", json!(number));
@@ -130,11 +133,12 @@ fn drop_unused(old: &Value, new: &mut Value) {
     }
 }
 
-/// Allocates a Service's missing cluster IP and node ports.
+/// Allocates a Service's missing cluster IP and node ports. `old` is null for a new Service.
 pub async fn allocate(
     context: &Context,
     resource: &Resource,
     service: &mut Value,
+    old: &Value,
 ) -> Result<(), Failure> {
     if text(service, "spec.type") == "ExternalName" {
         return Ok(());
@@ -142,11 +146,10 @@ pub async fn allocate(
     let name = object::name(service).to_string();
     choose_families(service).map_err(|errors| Failure::invalid(resource, &name, &errors))?;
     let cache = context.app.fresh(&resources::SERVICES).await?;
-    let others = cache.list("/registry/services/specs/").items;
-    let own = |other: &Value| object::key(other) == object::key(service);
+    let mut others = cache.list("/registry/services/specs/").items;
+    others.retain(|other| old.is_null() || object::key(other) != object::key(old));
     let taken: HashSet<String> = others
         .iter()
-        .filter(|other| !own(other))
         .map(|other| text(other, "spec.clusterIP").to_string())
         .collect();
     let network = context.app.settings.service_network;
@@ -154,12 +157,7 @@ pub async fn allocate(
     match text(service, "spec.clusterIP") {
         "None" => {}
         // An address that has changed is left for validation to refuse.
-        given
-            if !given.is_empty()
-                && context.info.verb != "create"
-                && others
-                    .iter()
-                    .any(|other| own(other) && !text(other, "spec.clusterIP").is_empty()) => {}
+        given if !given.is_empty() && !text(old, "spec.clusterIP").is_empty() => {}
         "" => {
             let address = free_address(network, &taken).ok_or_else(|| {
                 Failure::internal("failed to allocate a serviceIP: range is full")
@@ -190,7 +188,7 @@ pub async fn allocate(
     let address = at(service, "spec.clusterIP").clone();
     set(service, "spec.clusterIPs", json!([address]));
     if allows_node_ports(service) {
-        node_ports(context, &others, service, &refuse)?;
+        node_ports(context, &others, service, old, &refuse)?;
     }
     Ok(())
 }
@@ -295,12 +293,11 @@ fn node_ports(
     context: &Context,
     others: &[std::sync::Arc<Value>],
     service: &mut Value,
+    old: &Value,
     refuse: &dyn Fn(FieldError) -> Failure,
 ) -> Result<(), Failure> {
-    let key = object::key(service);
     let mut taken: HashSet<i64> = others
         .iter()
-        .filter(|other| object::key(other) != key)
         .flat_map(|other| {
             used_node_ports(other)
                 .into_iter()
@@ -321,9 +318,7 @@ fn node_ports(
         }
     }
     // A port that has changed is left for validation to refuse.
-    let had_one = others
-        .iter()
-        .any(|other| object::key(other) == key && is_health_checked(other));
+    let had_one = is_health_checked(old);
     if is_health_checked(service) {
         match object::int(service, HEALTH_PORT) {
             Some(_) if had_one => {}

@@ -2,21 +2,15 @@
 
 use component::now;
 use kube_api::object::{self, at, set, text};
-use kube_api::resources::Resource;
+use kube_api::resources::{BINDINGS, EVICTIONS, Resource};
 use serde_json::{Value, json};
 
-use super::codec::parse;
-use super::{Answer, Context, delete, formatted};
-use crate::admission::Operation;
+use super::{Answer, Context, admission, delete, formatted, options};
 use crate::status::{self, Failure};
 
 /// POST of `pods/<name>/binding`, which assigns a Pod to a node.
 pub async fn bind(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
-    let mut binding = parse(context, bytes)?;
-    context
-        .admission(Operation::Create, resource, &binding, &Value::Null)
-        .admit(&mut binding)
-        .await?;
+    let binding = admission::posted(context, resource, &BINDINGS, bytes).await?;
     let node = text(&binding, "target.name").to_string();
 
     check_name(context, &binding, "Binding")?;
@@ -115,21 +109,10 @@ async fn write_whole(
             return Err(Failure::not_found(resource, name));
         };
         let mut new = make(&old)?;
-        if context.query.dry_run() {
-            return Ok(new);
-        }
-        let key = resource.key(namespace, name);
-        let written = context
-            .app
-            .etcd
-            .put(&key, crate::app::stored(&new), revision, 0)
-            .await?;
-        if let crate::etcd::Written::Done(revision) = written {
-            set(
-                &mut new,
-                "metadata.resourceVersion",
-                json!(revision.to_string()),
-            );
+        if context.query.dry_run()
+            || new == old
+            || context.app.write(resource, &mut new, revision).await?
+        {
             return Ok(new);
         }
     }
@@ -138,16 +121,11 @@ async fn write_whole(
 
 /// POST of `pods/<name>/eviction`.
 pub async fn evict(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
-    let mut eviction = parse(context, bytes)?;
-    context
-        .admission(Operation::Create, resource, &eviction, &Value::Null)
-        .admit(&mut eviction)
-        .await?;
+    let eviction = admission::posted(context, resource, &EVICTIONS, bytes).await?;
     check_name(context, &eviction, "Eviction")?;
     let (namespace, name) = (&context.info.namespace, &context.info.name);
     let found = context.app.read(resource, namespace, name).await?;
     let (pod, _) = found.ok_or_else(|| Failure::not_found(resource, name))?;
-    super::eviction::allow(context, &pod).await?;
     let options = at(&eviction, "deleteOptions");
     let mut options = if options.is_object() {
         options.clone()
@@ -157,7 +135,31 @@ pub async fn evict(context: &Context, resource: &Resource, bytes: &[u8]) -> Answ
     if context.query.dry_run() {
         set(&mut options, "dryRun", json!(["All"]));
     }
-    super::options::check_deletion(&options)?;
+    options::check_deletion(&options)?;
+    let dry_run = options::is_dry(&options);
+    super::eviction::allow(context, &pod, dry_run).await?;
+    if !dry_run {
+        let mut make = |old: &Value| {
+            delete::preconditions(resource, old, &options)?;
+            Ok(disrupted(old))
+        };
+        let marked = write_whole(context, resource, &mut make).await?;
+        if let Some(version) = options.pointer_mut("/preconditions/resourceVersion") {
+            *version = object::resource_version(&marked).into();
+        }
+    }
     delete::delete_one(context, resource, namespace, name, &options).await?;
     Ok(formatted(201, &status::success(201), context.accept.yaml))
+}
+
+/// The Pod with the condition that tells its controller why it is being deleted.
+fn disrupted(pod: &Value) -> Value {
+    let mut pod = pod.clone();
+    if !object::condition_true(&pod, "DisruptionTarget") {
+        let condition = json!({"type": "DisruptionTarget", "status": "True",
+            "reason": "EvictionByEvictionAPI", "message": "Eviction API: evicting",
+            "lastProbeTime": null, "lastTransitionTime": kube_api::time::rfc3339(now())});
+        object::set_condition(&mut pod, condition);
+    }
+    pod
 }

@@ -3,32 +3,21 @@
 //! Source: `pkg/registry/core/serviceaccount/storage/token.go` (1.37).
 
 use kube_api::object::{self, at, int, list, set, set_default, text};
-use kube_api::resources::{NODES, PODS, Resource, SECRETS};
+use kube_api::resources::{NODES, PODS, Resource, SECRETS, TOKEN_REQUESTS};
 use kube_api::time::rfc3339;
 use kube_api::validate::FieldError;
 use serde_json::{Value, json};
 
-use super::codec::parse;
-use super::{Answer, Context, formatted};
-use crate::admission::Operation;
-use crate::status::Failure;
+use super::{Answer, Context, admission, formatted};
+use crate::status::{Failure, kind_details};
 
 /// Issues a token.
 pub async fn issue(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
-    let mut request = parse(context, bytes)?;
-    set(&mut request, "kind", json!("TokenRequest"));
-    set(
-        &mut request,
-        "apiVersion",
-        json!("authentication.k8s.io/v1"),
-    );
-    context
-        .admission(Operation::Create, resource, &request, &Value::Null)
-        .admit(&mut request)
-        .await?;
+    let mut request = admission::posted(context, resource, &TOKEN_REQUESTS, bytes).await?;
     let (namespace, name) = (&context.info.namespace, &context.info.name);
     let found = context.app.read(resource, namespace, name).await?;
     let (account, _) = found.ok_or_else(|| Failure::not_found(resource, name))?;
+    check_account(&request, &account)?;
     let seconds = lifetime_seconds(context, &request)?;
     let tokens = &context.app.authenticator.tokens;
     if list(&request, "spec.audiences").is_empty() {
@@ -54,6 +43,26 @@ pub async fn issue(context: &Context, resource: &Resource, bytes: &[u8]) -> Answ
     set(&mut request, "spec.expirationSeconds", json!(seconds));
     set_default(&mut request, "spec.boundObjectRef", Value::Null);
     Ok(formatted(201, &request, context.accept.yaml))
+}
+
+/// A request may name the account that it expects.
+fn check_account(request: &Value, account: &Value) -> Result<(), Failure> {
+    let (name, given) = (object::name(account), object::name(request));
+    if !given.is_empty() && given != name {
+        let why = "must match the service account name if specified";
+        let error = FieldError::invalid("metadata.name", &given.into(), why);
+        return Err(Failure::invalid(&TOKEN_REQUESTS, name, &[error]));
+    }
+    let (uid, given) = (object::uid(account), object::uid(request));
+    if given.is_empty() || given == uid {
+        return Ok(());
+    }
+    let Resource { group, kind, .. } = &*TOKEN_REQUESTS;
+    let message = format!(
+        "Operation cannot be fulfilled on {kind}.{group} {name:?}: the UID in the token request \
+         ({given}) does not match the UID of the service account ({uid})"
+    );
+    Err(Failure::new(409, "Conflict", message).with_details(kind_details(group, kind, name)))
 }
 
 fn lifetime_seconds(context: &Context, request: &Value) -> Result<i64, Failure> {

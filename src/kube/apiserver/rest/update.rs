@@ -171,7 +171,7 @@ async fn prepare<'a>(
         if resource.is(&resources::SERVICES) {
             super::services::keep_addresses(old, new);
         }
-        allocation = admission::allocate(context, resource, new).await?;
+        allocation = admission::allocate(context, resource, new, old).await?;
         escalation::check(context, resource, Some(old), new).await?;
     }
     super::create::check(context, resource, new, Some(old))?;
