@@ -97,28 +97,33 @@ impl Store {
     /// brought a newer one.
     pub fn observe(&self, object: &Value) {
         let version = |o: &Value| object::resource_version(o).parse::<u64>().unwrap_or(0);
-        let newer = self
-            .get(&object::key(object))
-            .is_none_or(|have| version(&have) < version(object));
+        let (key, copy) = (object::key(object), Arc::new(object.clone()));
+        // The watch must not get in between the check and the insertion: its update would be lost.
+        let mut items = self.items.write();
+        let newer = items
+            .get(&key)
+            .is_none_or(|have| version(have) < version(object));
         let dead = self
             .gone
             .lock()
             .iter()
             .any(|uid| uid == object::uid(object));
         if newer && !dead {
-            self.put(object.clone());
+            let old = items.insert(key, copy);
+            drop(items);
+            self.tell(old.as_deref(), Some(object));
         }
     }
 
     fn remove(&self, key: &str) {
-        let old = self.items.write().remove(key);
-        if let Some(old) = old {
+        let mut items = self.items.write();
+        if let Some(old) = items.remove(key) {
             let mut gone = self.gone.lock();
             if gone.len() == TOMBSTONES {
                 gone.pop_front();
             }
             gone.push_back(object::uid(&old).to_string());
-            drop(gone);
+            drop((gone, items));
             self.tell(Some(&old), None);
         }
     }
@@ -181,5 +186,26 @@ impl Store {
         client
             .list_and_watch(path.trim_end_matches('?'), &apply)
             .await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_slow_writer_does_not_undo_a_newer_event() {
+        let store = Store::new(&kube_api::resources::PODS, "");
+        let pod =
+            |version| serde_json::json!({"metadata": {"name": "p", "resourceVersion": version}});
+        std::thread::scope(|scope| {
+            // This stalls `observe` after it has compared the versions.
+            let _stall = store.gone.lock();
+            scope.spawn(|| store.observe(&pod("1")));
+            std::thread::sleep(Duration::from_millis(20));
+            scope.spawn(|| store.put(pod("2")));
+            std::thread::sleep(Duration::from_millis(20));
+        });
+        assert_eq!(*store.all()[0], pod("2"));
     }
 }
