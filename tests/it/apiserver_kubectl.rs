@@ -133,6 +133,8 @@ impl Cluster {
                 format!("--kubeconfig={kcm}"),
                 format!("--root-ca-file={ca}"),
                 "--use-service-account-credentials".to_owned(),
+                // The stand-in for the kubelet sends no heartbeats.
+                "--node-monitor-grace-period=1h".to_owned(),
                 format!(
                     "--service-account-private-key-file={}",
                     cluster.file("sa.key")
@@ -149,6 +151,11 @@ impl Cluster {
         );
         cluster.others.extend([manager, scheduler]);
         cluster.join("node01");
+        // Pods are refused until their account exists.
+        cluster.ok(
+            "k1.37",
+            &["wait", "--for=create", "sa/default", "--timeout=60s"],
+        );
         cluster
     }
 
@@ -310,11 +317,13 @@ impl Cluster {
             ],
         );
         let stop = Arc::clone(&self.stop);
-        let (conf, home) = (self.file("admin.conf"), self.directory.path().to_path_buf());
+        let (conf, home) = (self.file("admin.conf"), self.file("kubelet"));
         self.kubelet = Some(std::thread::spawn(move || {
             let run = |args: &[&str]| {
-                let mut command = support::peer("k1.37/kubectl");
+                // Polling with Google's kubectl would keep a core busy.
+                let mut command = Command::new(env!("CARGO_BIN_EXE_kubedrill"));
                 command
+                    .arg("kubectl")
                     .args(args)
                     .env("KUBECONFIG", &conf)
                     .env("HOME", &home);

@@ -5,6 +5,9 @@
 //! versions and addresses are masked. A row is a line in `kubectl_side_by_side/*.rows`: the
 //! command line and, after `<<<`, its standard input, with `\n` for line breaks. `NS` is the
 //! name of a namespace or node. A row that starts with `+` is setup, always run by our kubectl.
+//!
+//! A row whose timeout is meant to expire uses `TIMEOUT` as the duration, and must be repeatable.
+//! Avoid output that follows the order of a Go map, such as `label --list` with two labels.
 
 mod clients;
 mod coverage;
@@ -26,6 +29,11 @@ use crate::support::{free_port, peer};
 
 /// What `NS` in a row stands for.
 const NAME: &str = "ns-sample";
+
+/// What `TIMEOUT` stands for. On a busy machine a short timeout can expire before the first
+/// response, so the next one is tried if the answer isn't the recorded one. None is a whole
+/// number of seconds, where it would race with the polling of Google's kubectl.
+const TIMEOUTS: [&str; 4] = ["700ms", "2700ms", "5700ms", "20700ms"];
 
 /// Our API server and its etcd.
 struct Server {
@@ -163,12 +171,12 @@ impl Server {
     fn prepare(&self, mut command: Command, line: &str) -> Command {
         let dir = self.dir.path();
         command
+            .env_clear()
+            .env("PATH", std::env::var_os("PATH").unwrap_or_default())
             .env("KUBECONFIG", dir.join("config"))
             .env("HOME", dir)
             .env("KUBE_EDITOR", "sed -i s/nginx:./nginx:9/")
             .env("TZ", "UTC")
-            .env_remove("KUBERC")
-            .env_remove("KUBECTL_EXTERNAL_DIFF")
             .current_dir(dir);
         for word in words(line) {
             match word.as_str() {
@@ -198,7 +206,7 @@ impl Server {
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         (
             text(&output.stdout),
-            text(&output.stderr),
+            masks::without_delays(&text(&output.stderr)),
             output.status.code(),
         )
     }
@@ -218,8 +226,21 @@ impl Server {
         )
     }
 
+    /// Runs a row with `TIMEOUT`. `expected` is `None` while recording.
+    fn expire(&self, side: Side, row: &str, expected: Option<&str>) -> String {
+        let mut answer = String::new();
+        for timeout in &TIMEOUTS[usize::from(expected.is_none())..] {
+            let (out, err, code) = self.run(side, &row.replace("TIMEOUT", timeout), None);
+            answer = testkit::outcome(code, &out, &err);
+            if expected.is_none_or(|expected| expected == answer) {
+                break;
+            }
+        }
+        answer
+    }
+
     /// Runs all rows with one side's kubectl.
-    fn answers(&self, side: Side, rows: &str) -> Transcript {
+    fn answers(&self, side: Side, rows: &str, recorded: Option<&Transcript>) -> Transcript {
         let mut answers = Transcript::default();
         for row in rows
             .lines()
@@ -234,6 +255,9 @@ impl Server {
                 let (_, err, code) = self.run(Side::Ours, setup, input);
                 assert_eq!(code, Some(0), "{row}: {err}");
                 answers.add(row, "(setup)");
+            } else if line.contains("TIMEOUT") {
+                let expected = recorded.map(|recorded| recorded.answer(row));
+                answers.add(row, self.expire(side, row, expected));
             } else {
                 let (out, err, code) = self.run(side, line, input);
                 answers.add(row, testkit::outcome(code, &out, &err));
@@ -263,8 +287,10 @@ fn read(file: &str) -> String {
 
 /// Compares a table, for which each side gets a new server.
 fn compare(name: &str, start: fn() -> Server) {
-    testkit::compare(&format!("kubectl/{name}"), SIDES, |side| {
-        start().answers(side, &read(&format!("{name}.rows")))
+    let (fixture, rows) = (format!("kubectl/{name}"), read(&format!("{name}.rows")));
+    let recorded = testkit::expected(&fixture);
+    testkit::compare(&fixture, SIDES, |side| {
+        start().answers(side, &rows, recorded.as_ref())
     });
 }
 

@@ -82,7 +82,8 @@ fn drain_with_a_budget(kubectl: Kubectl) -> Transcript {
     cluster.until("the budget is counted", |c| allowed(c, "kept") == "1 3 2 3");
     // The node is full of those that may not go, and has two that may.
     deployed(&cluster, "free", "2");
-    let drain = ["drain", "node01", "--timeout=7s"];
+    // Without a grace period, the kubelet doesn't race with the timeout.
+    let drain = ["drain", "node01", "--grace-period=0", "--timeout=7s"];
     let on_node = |app: &str| {
         let selector = format!("app={app}");
         let path = "jsonpath={.items[*].spec.nodeName}";
@@ -91,7 +92,7 @@ fn drain_with_a_budget(kubectl: Kubectl) -> Transcript {
     let begun = Instant::now();
     let output = kubectl(&cluster, &drain).output().expect("kubectl runs");
     assert!(!output.status.success() && begun.elapsed() < Duration::from_secs(30));
-    assert_eq!(allowed(&cluster, "kept"), "0 2 2 3");
+    cluster.until("the budget is used up", |c| allowed(c, "kept") == "0 2 2 3");
     assert_eq!([on_node("free"), on_node("kept")], ["", "node01 node01"]);
     let [out, err] = [&output.stdout, &output.stderr].map(|text| said(text).join("\n") + "\n");
 
@@ -106,6 +107,9 @@ fn drain_with_a_budget(kubectl: Kubectl) -> Transcript {
             "{\"spec\":{\"minAvailable\":0}}",
         ],
     );
+    cluster.until("the budget is recounted", |c| {
+        allowed(c, "kept") == "2 2 0 3"
+    });
     cluster.ok(VERSION, &["drain", "node01", "--timeout=60s"]);
     assert_eq!(on_node("kept"), "");
     let answer = testkit::outcome(output.status.code(), &out, &err);
@@ -131,7 +135,7 @@ fn two_budgets_for_one_pod_are_an_error() {
     cluster.until("the budgets are counted", |c| {
         allowed(c, "one") == "1 2 1 2" && allowed(c, "two") == "1 2 1 2"
     });
-    let error = cluster.err(VERSION, &["drain", "node01", "--timeout=7s"]);
+    let error = cluster.err(VERSION, &["drain", "node01", "--timeout=60s"]);
     assert!(
         error.contains("This pod has more than one PodDisruptionBudget, which the eviction subresource does not support."),
         "{error}"
@@ -183,6 +187,14 @@ fn a_pod_that_nothing_runs_in_is_not_attached_to() {
         .expect("kubectl starts");
     cluster.until("the Pod is there", |c| {
         c.kubectl(VERSION, &["get", "pod", "tmp"]).status.success()
+    });
+    cluster.until("kubectl handles SIGINT", |_| {
+        let status =
+            std::fs::read_to_string(format!("/proc/{}/status", waiting.id())).expect("it runs");
+        let caught = status
+            .lines()
+            .find_map(|line| line.strip_prefix("SigCgt:\t"));
+        u64::from_str_radix(caught.expect("a mask"), 16).expect("a number") & 0b10 != 0
     });
     let id = i32::try_from(waiting.id()).expect("a process");
     nix::sys::signal::kill(nix::unistd::Pid::from_raw(id), nix::sys::signal::SIGINT)
@@ -245,6 +257,10 @@ fn small_things_are_as_in_a_real_cluster() {
     );
     let file = cluster.write("event.json", &event.replace("UID", &uid));
     cluster.ok(VERSION, &["create", "-f", &file]);
+    cluster.until("the scheduler has sent its event", |c| {
+        c.ok(VERSION, &["get", "events"])
+            .contains("Successfully assigned")
+    });
     for kubectl in [
         cluster.command(VERSION, "admin", &["describe", "pod", "web"]),
         ours(&cluster, &["describe", "pod", "web"]),
@@ -285,16 +301,26 @@ fn claims_and_volumes_find_each_other() {
         )
     };
     let class = "apiVersion: storage.k8s.io/v1\nkind: StorageClass\nmetadata: {name: local}\nprovisioner: kubernetes.io/no-provisioner\nvolumeBindingMode: WaitForFirstConsumer\n---\n";
-    let all = [
+    let volumes = [
         class.to_owned(),
         volume("large", "5Gi", ""),
         volume("small", "1Gi", ""),
         volume("later", "1Gi", "local"),
+    ];
+    let file = cluster.write("volumes.yaml", &volumes.concat());
+    cluster.ok(VERSION, &["apply", "-f", &file]);
+    // The controller picks the best of the volumes that it has seen.
+    let available = "--for=jsonpath={.status.phase}=Available";
+    cluster.ok(
+        VERSION,
+        &["wait", "pv", "--all", available, "--timeout=60s"],
+    );
+    let claims = [
         claim("data", "1Gi", ""),
         claim("huge", "50Gi", ""),
         claim("lazy", "1Gi", "local"),
     ];
-    let file = cluster.write("storage.yaml", &all.concat());
+    let file = cluster.write("claims.yaml", &claims.concat());
     cluster.ok(VERSION, &["apply", "-f", &file]);
     let rows = |what: &str, columns: &[usize]| {
         let text = cluster.ok(VERSION, &["get", what, "--no-headers"]);

@@ -181,3 +181,13 @@ fn without_build(line: &str) -> String {
     .find_map(|word| Some(format!("{}{word}#\n", line.split_once(word)?.0)))
     .unwrap_or_else(|| line.to_owned())
 }
+
+/// Removes the lines that client-go logs only when it is slow.
+pub fn without_delays(stderr: &str) -> String {
+    let is_delay =
+        |line: &str| line.contains("Waited before sending request") || line.contains("Trace[");
+    stderr
+        .split_inclusive('\n')
+        .filter(|line| !is_delay(line))
+        .collect()
+}
