@@ -175,11 +175,15 @@ impl Server {
             .env("PATH", std::env::var_os("PATH").unwrap_or_default())
             .env("KUBECONFIG", dir.join("config"))
             .env("HOME", dir)
+            .env("TMPDIR", dir)
             .env("KUBE_EDITOR", "sed -i s/nginx:./nginx:9/")
             .env("TZ", "UTC")
             .current_dir(dir);
         for word in words(line) {
             match word.as_str() {
+                word if word.starts_with("KUBE_EDITOR=") => {
+                    command.env("KUBE_EDITOR", word.trim_start_matches("KUBE_EDITOR="))
+                }
                 "PATH=DIR" => command.env("PATH", dir),
                 word => command.arg(word.replace("NS", NAME)),
             };
@@ -380,4 +384,9 @@ fn generators_need_no_server() {
 #[test]
 fn other_verbs_and_formats() {
     compare("verbs", server_with_files);
+}
+
+#[test]
+fn mistakes_and_edge_cases() {
+    compare("mistakes", server_with_files);
 }

@@ -13,7 +13,7 @@ pub enum KubeconfigError {
     #[error("context {0:?} does not exist")]
     NoContext(String),
     /// `--cluster`, or the context, names a cluster that no file has.
-    #[error("cluster {0:?} does not exist")]
+    #[error("no server found for cluster {0:?}")]
     NoCluster(String),
     /// `--user` names a user that no file has.
     #[error("auth info {0:?} does not exist")]

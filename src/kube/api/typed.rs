@@ -48,11 +48,13 @@ fn structure(value: &Value, shape: &Arc<Struct>, depth: usize, out: &mut String)
         return;
     };
     let mut keys: Vec<&String> = map.keys().collect();
-    keys.sort_by_cached_key(|key| match (depth, key.as_str()) {
-        (0, "kind") => Some((0, 0)),
-        (0, "apiVersion") => Some((0, 1)),
-        _ => Some(place(&shape.name, key).unwrap_or((u64::MAX, 0))),
-    });
+    keys.sort_by_cached_key(
+        |key| match (shape.fields.contains_key("metadata"), key.as_str()) {
+            (true, "kind") => Some((0, 0)),
+            (true, "apiVersion") => Some((0, 1)),
+            _ => Some(place(&shape.name, key).unwrap_or((u64::MAX, 0))),
+        },
+    );
     entries(
         keys.into_iter().map(|key| (key, &map[key])),
         |key| shape.fields.get(key),

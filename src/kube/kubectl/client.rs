@@ -78,6 +78,12 @@ impl Client {
             .map_err(|e| self.error(e))
     }
 
+    /// Creates an object, even one that was exported with its resource version.
+    pub async fn create(&self, path: &str, mut object: Value) -> Outcome<Value> {
+        kube_api::object::remove(&mut object, "metadata.resourceVersion");
+        self.post(path, &object).await
+    }
+
     pub async fn put(&self, path: &str, value: &Value) -> Outcome<Value> {
         self.api
             .put_path(path, value)

@@ -60,7 +60,15 @@ impl Cx {
             user: self.flags.global("user").to_owned(),
             namespace: self.flags.global("namespace").to_owned(),
         };
-        let mut chosen = kubeconfig::choose(&config, &overrides)?;
+        let mut chosen = match kubeconfig::choose(&config, &overrides) {
+            // A context without its cluster is like no configuration at all.
+            Err(kubeconfig::KubeconfigError::NoCluster(_))
+                if overrides.cluster.is_empty() && self.flags.global("server").is_empty() =>
+            {
+                kubeconfig::choose(&kubeconfig::empty(), &Overrides::default())
+            }
+            other => other,
+        }?;
         self.override_cluster(&mut chosen);
         self.override_user(&mut chosen);
         in_cluster(&mut chosen);

@@ -14,7 +14,7 @@ pub enum Error {
     #[error("{}", text(.0, "message"))]
     Status(Value),
     /// Nothing listens at the server's address (`host:port`).
-    #[error("dial tcp {0}: connect: connection refused")]
+    #[error("dial tcp {}: connect: connection refused", .0.replace("localhost:", "127.0.0.1:"))]
     Refused(String),
     /// The server could not be reached, or not be trusted.
     #[error("{0}")]
@@ -125,6 +125,15 @@ impl Error {
         self.reason() == "AlreadyExists"
     }
 
+    /// The same error, printed without `error: `.
+    #[must_use]
+    pub fn unprefixed(self) -> Self {
+        match self {
+            Self::Message(text) => Self::Verbatim(text),
+            other => other,
+        }
+    }
+
     /// Prefixes the message, like error wrapping in Go.
     #[must_use]
     pub fn behind(self, words: &str) -> Self {
@@ -157,7 +166,10 @@ impl Error {
             Self::Many(errors) => {
                 let lines: Vec<String> = errors
                     .iter()
-                    .map(|e| e.standard().unwrap_or_else(|| e.to_string()))
+                    .map(|e| match e {
+                        Self::Many(_) => e.report().0,
+                        _ => e.standard().unwrap_or_else(|| e.to_string()),
+                    })
                     .collect();
                 (lines.join("\n"), 1)
             }
@@ -226,7 +238,7 @@ fn invalid(status: &Value) -> String {
     };
     match causes.as_slice() {
         [] => subject,
-        [one] => format!("{subject}: {one}"),
+        [one] => format!("{subject}: {one}\n"),
         many => {
             let lines: String = many.iter().map(|cause| format!("* {cause}\n")).collect();
             format!("{subject}: \n{lines}")

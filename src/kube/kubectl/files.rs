@@ -107,7 +107,7 @@ pub struct Manifest {
 /// # Errors
 /// Something does not exist, or is a URL.
 pub fn read_manifests(names: &[&str], recursive: bool) -> Outcome<Vec<Manifest>> {
-    let mut manifests = Vec::new();
+    let (mut manifests, mut missing) = (Vec::new(), Vec::new());
     for &name in names {
         if name == "-" {
             let mut text = String::new();
@@ -125,7 +125,10 @@ pub fn read_manifests(names: &[&str], recursive: bool) -> Outcome<Vec<Manifest>>
         }
         let path = Path::new(name);
         let Ok(meta) = std::fs::metadata(path) else {
-            return fail(format!("the path \"{name}\" does not exist"));
+            missing.push(Error::Message(format!(
+                "the path \"{name}\" does not exist"
+            )));
+            continue;
         };
         if meta.is_dir() {
             let mut found = Vec::new();
@@ -142,7 +145,7 @@ pub fn read_manifests(names: &[&str], recursive: bool) -> Outcome<Vec<Manifest>>
             manifests.push(read_one(path)?);
         }
     }
-    Ok(manifests)
+    Error::collect(missing).map(|()| manifests)
 }
 
 fn read_one(path: &Path) -> Outcome<Manifest> {

@@ -3,7 +3,7 @@
 #[rustfmt::skip]
 mod shared;
 
-use crate::error::{Error, Outcome};
+use crate::error::{Error, Outcome, fail};
 use go::pflag::FlagSet;
 use std::time::Duration;
 
@@ -89,6 +89,22 @@ impl Flags {
         u64::try_from(self.set.duration(name))
             .ok()
             .map(Duration::from_nanos)
+    }
+
+    /// The value of `--raw`.
+    ///
+    /// # Errors
+    /// It isn't a path or URL, or `--output` is set too.
+    pub fn raw_path(&self) -> Outcome<&str> {
+        match self.text("raw") {
+            _ if !self.text("output").is_empty() => {
+                fail("--raw and --output are mutually exclusive")
+            }
+            path if path.starts_with('/') || path.contains("://") => Ok(path),
+            path => fail(format!(
+                "--raw must be a valid URL path: parse {path:?}: invalid URI for request"
+            )),
+        }
     }
 
     /// The values of a list flag.

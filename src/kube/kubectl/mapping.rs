@@ -22,12 +22,22 @@ pub async fn by_name(cx: &Cx, word: &str) -> Outcome<Res> {
     if let Some(known) = Registry::builtin().by_name(word) {
         return Ok(known.clone());
     }
-    match discover(cx).await?.by_name(word) {
+    let all = discover(cx).await?;
+    let (name, group) = word.split_once('.').unwrap_or((word, ""));
+    // A group can be abbreviated, as in `roles.rbac`.
+    let abbreviated = || {
+        all.iter()
+            .filter(|res| res.group.starts_with(group))
+            .find_map(|res| all.by_name(&format!("{name}.{}", res.group)))
+    };
+    let unknown = format!(
+        "the server doesn't have a resource type {}",
+        go::quote(name)
+    );
+    match all.by_name(word).or_else(abbreviated) {
         Some(found) => Ok(found.clone()),
-        None => fail(format!(
-            "the server doesn't have a resource type {}",
-            go::quote(word)
-        )),
+        None if group.is_empty() => fail(unknown),
+        None => fail(format!("{unknown} in group {}", go::quote(group))),
     }
 }
 
@@ -76,4 +86,10 @@ pub async fn by_kind(cx: &Cx, object: &Value, source: &str) -> Outcome<Res> {
 /// `deployment.apps/name`, as results name an object.
 pub fn display(res: &Res, name: &str) -> String {
     format!("{}/{name}", res.printed())
+}
+
+/// Like [`Resource::path`], for a namespace and a name that may contain any character.
+pub fn path(res: &Res, namespace: &str, name: &str) -> String {
+    let escape = |segment| kube_api::request::escape(segment).replace("%3A", ":");
+    res.path(&escape(namespace), &escape(name))
 }

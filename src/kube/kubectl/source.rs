@@ -2,10 +2,11 @@
 //!
 //! Reference: `cli-runtime/pkg/resource/builder.go` of Kubernetes 1.37.
 
+pub mod manifest;
+
 use crate::cx::Cx;
 use crate::discovery;
 use crate::error::{Error, Outcome, fail};
-use crate::files;
 use crate::mapping::{self, Res};
 use go::quote;
 use kube_api::object::text;
@@ -33,12 +34,23 @@ pub struct Item {
 impl Item {
     /// The path of the object.
     pub fn path(&self) -> String {
-        self.res.path(&self.namespace, &self.name)
+        mapping::path(&self.res, &self.namespace, &self.name)
+    }
+
+    /// Fetches the object's present state.
+    ///
+    /// # Errors
+    /// The request fails.
+    pub async fn get(&self, cx: &Cx) -> Outcome<Value> {
+        match cx.client()?.get(&self.path()).await {
+            Err(e) => Err(blame_namespace(cx, &self.namespace, e).await),
+            found => found,
+        }
     }
 
     /// The path of the collection.
     pub fn collection(&self) -> String {
-        self.res.path(&self.namespace, "")
+        mapping::path(&self.res, &self.namespace, "")
     }
 
     /// `deployment.apps/name`
@@ -47,128 +59,37 @@ impl Item {
     }
 }
 
-/// Reads the objects of `-f`; the kind of each is resolved and its namespace
-/// settled.
+/// The objects of `-f`, for commands that need all of them.
 ///
 /// # Errors
-/// Unreadable files, objects without a kind, a namespace that contradicts
-/// `--namespace`.
+/// Any error of [`manifest::read`].
 pub async fn from_files(cx: &Cx) -> Outcome<Vec<Item>> {
-    if cx.flags.has("kustomize") && !cx.text("kustomize").is_empty() {
-        return fail(
-            "-k is not supported: this kubectl can't build kustomizations; render them elsewhere and apply the result with -f",
-        );
-    }
-    let names = cx.flags.list("filename");
-    let mut items = Vec::new();
-    let local = cx.flags.has("local") && cx.bool("local");
-    let validates = validates(cx)?;
-    for (at, manifest) in files::read_manifests(&names, cx.bool("recursive"))?
-        .into_iter()
-        .enumerate()
-    {
-        if at == 0 && validates {
-            discovery::schemas(cx, &manifest.name).await?;
-        }
-        if at == 0 && !local {
-            let unrecognized = format!("unable to recognize {}:", quote(&manifest.name));
-            if let Err(e) = discovery::ensure(cx, 1).await {
-                let e = e.behind(&unrecognized);
-                // An aggregate of one error is printed on its own.
-                return Err(match cx.command {
-                    "get" => Error::Many(vec![e]),
-                    _ => e,
-                });
-            }
-        }
-        let documents = go::yaml::parse_documents(&manifest.text).map_err(|e| {
-            Error::Message(format!(
-                "error parsing {}: error converting YAML to JSON: {e}",
-                manifest.name
-            ))
-        })?;
-        for document in documents {
-            expand(cx, document, &manifest.name, &mut items).await?;
-        }
-    }
-    // The selector of `expose` is the new Service's.
-    if cx.command != "expose" {
-        let selector = kube_api::selector::LabelSelector::parse(cx.text("selector"))
-            .map_err(|e| Error::Message(e.to_string()))?;
-        items.retain(|item| selector.matches(&item.object["metadata"]["labels"]));
-    }
-    Ok(items)
+    let (items, errors) = manifest::read(cx).await?;
+    Error::collect(errors).map(|()| items)
 }
 
-/// Whether the command validates manifests.
-fn validates(cx: &Cx) -> Outcome<bool> {
-    match cx.text("validate") {
-        "" | "false" | "ignore" => Ok(false),
-        "true" | "strict" | "warn" => Ok(matches!(cx.command, "apply" | "create")
-            || cx.command == "replace" && !cx.bool("force")),
-        other => fail(format!(
-            "invalid - validate option {other:?}; must be one of: strict (or true), warn, ignore (or false)"
+/// Checks that a name addresses one object. An empty one would address the whole collection.
+///
+/// # Errors
+/// The name is empty, or isn't a path segment.
+pub fn check_name(name: &str) -> Outcome {
+    match kube_api::names::path_segment(name).join(" ").as_str() {
+        _ if name.is_empty() => fail("resource name may not be empty"),
+        "" => Ok(()),
+        problems => fail(format!(
+            "invalid resource name {}: [{problems}]",
+            quote(name)
         )),
     }
 }
 
-async fn expand(cx: &Cx, document: Value, source: &str, items: &mut Vec<Item>) -> Outcome {
-    // The items of a typed list, such as a PodList, need not repeat their type.
-    let item_kind = text(&document, "kind")
-        .strip_suffix("List")
-        .unwrap_or_default()
-        .to_owned();
-    let api_version = document["apiVersion"].clone();
-    let objects = match document {
-        Value::Object(mut map)
-            if map.get("items").is_some_and(Value::is_array)
-                && map
-                    .get("kind")
-                    .and_then(Value::as_str)
-                    .is_some_and(|k| k.ends_with("List")) =>
-        {
-            match map.remove("items") {
-                Some(Value::Array(inner)) => inner,
-                _ => Vec::new(),
-            }
-        }
-        other => vec![other],
-    };
-    for mut object in objects {
-        if !item_kind.is_empty() && object.is_object() && object.get("kind").is_none() {
-            object["kind"] = item_kind.as_str().into();
-            object["apiVersion"] = api_version.clone();
-        }
-        let missing: Vec<&str> = ["apiVersion", "kind"]
-            .into_iter()
-            .filter(|field| text(&object, field).is_empty())
-            .collect();
-        if missing.contains(&"kind") && !validates(cx)? {
-            return fail(format!(
-                "unable to decode {}: Object 'Kind' is missing in '{object}'",
-                quote(source)
-            ));
-        }
-        if !missing.is_empty() {
-            let missing: Vec<String> = missing
-                .iter()
-                .map(|field| format!("{field} not set"))
-                .collect();
-            let list = missing.join(", ");
-            return fail(format!(
-                "error validating {}: error validating data: {}; if you choose to ignore these errors, turn validation off with --validate=false",
-                quote(source),
-                if missing.len() > 1 {
-                    format!("[{list}]")
-                } else {
-                    list
-                }
-            ));
-        }
-        let res = mapping::by_kind(cx, &object, source).await?;
-        items.push(settle(cx, &res, object, source)?);
-    }
-    Ok(())
+/// The error for an object that names another namespace than the command.
+pub fn wrong_namespace(own: &str, expected: &str) -> Error {
+    Error::Message(format!(
+        "the namespace from the provided object {} does not match the namespace {}. You must pass '--namespace={own}' to perform this operation.",
+        quote(own),
+        quote(expected)
+    ))
 }
 
 /// Determines the namespace of an object that comes from a file or a generator.
@@ -192,14 +113,12 @@ pub fn settle(cx: &Cx, res: &Res, mut object: Value, source: &str) -> Outcome<It
             );
             namespace = default;
         } else if cx.namespace_enforced() && own != default {
-            return fail(format!(
-                "the namespace from the provided object {} does not match the namespace {}. You must pass '--namespace={own}' to perform this operation.",
-                quote(&own),
-                quote(&default)
-            ));
+            return Err(wrong_namespace(&own, &default));
         } else {
             namespace = own;
         }
+    } else {
+        kube_api::object::remove(&mut object, "metadata.namespace");
     }
     let name = text(&object, "metadata.name").to_owned();
     Ok(Item {
@@ -225,60 +144,30 @@ pub enum Selection {
 /// # Errors
 /// Unknown types, mixed forms.
 pub async fn from_args(cx: &Cx, args: &[String]) -> Outcome<Selection> {
-    let namespace = cx.namespace()?;
-    let by_slash = args.iter().any(|a| a.contains('/'));
-    if let Some(words) = args.first() {
-        // One for each word that may be a category.
-        let categories = if by_slash {
-            0
-        } else {
-            words.split(',').count()
-        };
-        discovery::ensure(cx, 4 + categories).await?;
-    }
-    let item = |res: &Res, name: &str| Item {
-        res: res.clone(),
-        namespace: if res.namespaced {
-            namespace.clone()
-        } else {
-            String::new()
-        },
-        name: name.to_owned(),
-        object: Value::Null,
-        source: String::new(),
+    cx.namespace()?;
+    let mut items = Vec::new();
+    let Some((words, names)) = args.split_first() else {
+        return Ok(Selection::Named(items));
     };
-    if by_slash {
-        let mut items = Vec::new();
+    if args.iter().any(|arg| arg.contains('/')) {
+        discovery::ensure(cx, 4).await?;
+        if !args.iter().all(|arg| arg.contains('/')) {
+            return fail(
+                "there is no need to specify a resource type as a separate argument when passing arguments in resource/name form (e.g. 'kubectl get resource/<resource_name>' instead of 'kubectl get resource resource/<resource_name>'",
+            );
+        }
         for arg in args {
-            let parts: Vec<&str> = arg.split('/').collect();
-            match parts[..] {
-                [_] => {
-                    return fail(
-                        "there is no need to specify a resource type as a separate argument when passing arguments in resource/name form (e.g. 'kubectl get resource/<resource_name>' instead of 'kubectl get resource resource/<resource_name>'",
-                    );
-                }
-                [kind, name] if !kind.is_empty() && !name.is_empty() => {
-                    items.push(item(&mapping::by_name(cx, kind).await?, name));
-                }
-                [..] if parts.len() > 2 => {
-                    return fail(
-                        "arguments in resource/name form may not have more than one slash",
-                    );
-                }
-                _ => {
-                    return fail(
-                        "arguments in resource/name form must have a single resource and name",
-                    );
-                }
-            }
+            items.push(by_slash(cx, arg).await?);
         }
         return Ok(Selection::Named(items));
     }
-    let Some((words, names)) = args.split_first() else {
-        return Ok(Selection::Named(Vec::new()));
-    };
+    // One more attempt for each word that may be a category.
+    discovery::ensure(cx, 4 + words.split(',').count()).await?;
     let mut kinds: Vec<Res> = Vec::new();
-    for word in words.split(',').filter(|w| !w.is_empty()) {
+    for word in words.split(',') {
+        if word.is_empty() && !names.is_empty() {
+            return fail(INCOMPLETE);
+        }
         for res in mapping::by_word(cx, word).await? {
             if !kinds.contains(&res) {
                 kinds.push(res);
@@ -288,11 +177,55 @@ pub async fn from_args(cx: &Cx, args: &[String]) -> Outcome<Selection> {
     if names.is_empty() {
         return Ok(Selection::Kinds(kinds));
     }
-    let mut items = Vec::new();
-    for res in kinds {
-        items.extend(names.iter().map(|name| item(&res, name)));
+    for res in &kinds {
+        for name in names {
+            items.push(named(cx, res, name)?);
+        }
     }
     Ok(Selection::Named(items))
+}
+
+const INCOMPLETE: &str = "arguments in resource/name form must have a single resource and name";
+
+async fn by_slash(cx: &Cx, arg: &str) -> Outcome<Item> {
+    match arg.split('/').collect::<Vec<_>>()[..] {
+        [kind, name] if !kind.is_empty() && !kind.contains(',') && !name.is_empty() => {
+            named(cx, &mapping::by_name(cx, kind).await?, name)
+        }
+        [_, _] => fail(INCOMPLETE),
+        _ => fail("arguments in resource/name form may not have more than one slash"),
+    }
+}
+
+fn named(cx: &Cx, res: &Res, name: &str) -> Outcome<Item> {
+    check_name(name)?;
+    if res.namespaced && cx.bool("all-namespaces") {
+        return fail("a resource cannot be retrieved by name across all namespaces");
+    }
+    Ok(Item {
+        res: res.clone(),
+        namespace: if res.namespaced {
+            cx.namespace()?
+        } else {
+            String::new()
+        },
+        name: name.to_owned(),
+        object: Value::Null,
+        source: String::new(),
+    })
+}
+
+/// Fetches `TYPE/NAME`, or `NAME` of the default type.
+///
+/// # Errors
+/// The argument is invalid, or the request fails.
+pub async fn fetch(cx: &Cx, default: &Res, arg: &str) -> Outcome<Item> {
+    let mut item = match arg.contains('/') {
+        true => by_slash(cx, arg).await?,
+        false => named(cx, default, arg)?,
+    };
+    item.object = item.get(cx).await?;
+    Ok(item)
 }
 
 /// Lists the objects of a kind that match the command's selectors.
@@ -342,7 +275,7 @@ pub async fn list_in(
     let mut items = Vec::new();
     let mut more = String::new();
     loop {
-        let path = Target::new(res.path(namespace, ""))
+        let path = Target::new(mapping::path(res, namespace, ""))
             .with_some("fieldSelector", fields)
             .with_some("labelSelector", labels)
             .with("limit", "500")
@@ -430,23 +363,27 @@ pub async fn resolve(cx: &Cx, args: &[String], wanted: Wanted) -> Outcome<(Vec<I
                 "when paths, URLs, or stdin is provided as input, you may not specify resource arguments as well",
             );
         }
-        items = from_files(cx).await?;
+        (items, errors) = manifest::read(cx).await?;
     } else {
         match from_args(cx, args).await? {
             Selection::Named(named) if named.is_empty() => {
-                return fail(NOTHING_NAMED);
+                return fail(if all || selector {
+                    "at least one resource must be specified to use a selector"
+                } else {
+                    NOTHING_NAMED
+                });
             }
             Selection::Named(_) if selector != all => {
                 return fail("name cannot be provided when a selector is specified");
             }
-            _ if all && selector => {
+            _ if all && selector && cx.command != "scale" => {
                 return fail("setting 'all' parameter but found a non empty selector. ");
             }
-            Selection::Named(_) if everywhere => {
-                return fail("a resource cannot be retrieved by name across all namespaces");
-            }
+
             Selection::Named(named) => items = named,
-            Selection::Kinds(kinds) if wanted.by_selector && (selector || all) => {
+            Selection::Kinds(kinds)
+                if wanted.by_selector && (selector || all || type_means_all(cx)) =>
+            {
                 for res in kinds {
                     match list(cx, &res, everywhere).await {
                         Ok(found) => items.extend(found),
@@ -463,7 +400,7 @@ pub async fn resolve(cx: &Cx, args: &[String], wanted: Wanted) -> Outcome<(Vec<I
     if wanted.fetch {
         let mut kept = Vec::new();
         for mut item in items {
-            match cx.client()?.get(&item.path()).await {
+            match item.get(cx).await {
                 Ok(object) => {
                     item.object = object;
                     kept.push(item);
@@ -474,4 +411,23 @@ pub async fn resolve(cx: &Cx, args: &[String], wanted: Wanted) -> Outcome<(Vec<I
         items = kept;
     }
     Ok((items, errors))
+}
+
+/// Whether a type without names selects all its objects, even without `--all`.
+fn type_means_all(cx: &Cx) -> bool {
+    cx.command.starts_with("rollout ") || matches!(cx.command, "edit" | "apply edit-last-applied")
+}
+
+/// If an object wasn't found because its namespace is missing, returns that error instead.
+pub async fn blame_namespace(cx: &Cx, namespace: &str, error: Error) -> Error {
+    let path = mapping::path(&kube_api::resources::NAMESPACES, "", namespace);
+    if error.is_not_found()
+        && !matches!(namespace, "" | "default")
+        && let Ok(client) = cx.client()
+        && let Err(e) = Box::pin(client.get(&path)).await
+        && e.is_not_found()
+    {
+        return e;
+    }
+    error
 }

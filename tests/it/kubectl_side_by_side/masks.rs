@@ -2,7 +2,7 @@
 
 use super::NAME;
 
-/// `5s`, `2m10s`, `3d4h`
+/// `5s`, `2m10s`, `3d4h`, but not `100m`, which is an amount of CPU.
 pub fn is_age(word: &str) -> bool {
     let mut digits = 0;
     let mut units = 0;
@@ -16,7 +16,7 @@ pub fn is_age(word: &str) -> bool {
             _ => return false,
         }
     }
-    units > 0 && digits == 0
+    units > 0 && digits == 0 && !(units == 1 && word.len() > 3 && word.ends_with('m'))
 }
 
 fn is_uid(word: &str) -> bool {
@@ -56,8 +56,10 @@ pub fn mask_word(word: &str) -> Option<String> {
     if matches!(octets[..], [10, 96..=111, _, _]) {
         return Some("IP".to_owned());
     }
-    if word.starts_with("kube-api-access-") {
-        return Some("kube-api-access-#".to_owned());
+    for prefix in ["kube-api-access-", "kubectl-edit-"] {
+        if word.starts_with(prefix) {
+            return Some(format!("{prefix}#"));
+        }
     }
     let port = word
         .parse::<u32>()

@@ -15,5 +15,6 @@ mod tests;
 
 pub use emit::to_string;
 pub use parse::{
-    Document, YamlError, parse_documents, parse_documents_with_lines, parse_one, parse_strict,
+    Document, YamlError, documents, parse_documents, parse_documents_with_lines, parse_one,
+    parse_strict,
 };

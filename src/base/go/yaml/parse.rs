@@ -55,22 +55,31 @@ pub fn parse_documents(text: &str) -> Result<Vec<Value>, YamlError> {
 /// # Errors
 /// As [`parse_documents`].
 pub fn parse_documents_with_lines(text: &str) -> Result<Vec<Document>, YamlError> {
+    documents(text).into_iter().collect()
+}
+
+/// The non-empty documents of a text, up to and including the first invalid one.
+pub fn documents(text: &str) -> Vec<Result<Document, YamlError>> {
     if text.trim_start().starts_with('{')
         && let Some(found) = parse_json_stream(text)
     {
-        return Ok(found);
+        return found.into_iter().map(Ok).collect();
     }
     let mut documents = Vec::new();
     for (first_line, chunk) in split(text) {
-        let (value, _) = parse_chunk(chunk, first_line, usize::MAX)?;
-        if !value.is_null() {
-            documents.push(Document {
+        match parse_chunk(chunk, first_line, usize::MAX) {
+            Ok((Value::Null, _)) => {}
+            Ok((value, _)) => documents.push(Ok(Document {
                 line: first_line + 1,
                 value,
-            });
+            })),
+            Err(error) => {
+                documents.push(Err(error));
+                break;
+            }
         }
     }
-    Ok(documents)
+    documents
 }
 
 /// Parses a text that holds one document; nothing gives `null`, and what
@@ -118,7 +127,7 @@ fn split(text: &str) -> Vec<(usize, &str)> {
         let end = at + line.len();
         if line
             .strip_prefix("---")
-            .is_some_and(|rest| rest.trim().is_empty())
+            .is_some_and(|rest| rest.trim().is_empty() || rest.trim().starts_with('#'))
         {
             chunks.push((start_line, &text[start..at]));
             (start, start_line) = (end, number + 1);
@@ -173,6 +182,7 @@ fn parse_chunk(text: &str, lines_before: usize, max_values: usize) -> Parsed {
 
 fn read_chunk(text: &str, lines_before: usize, max_values: usize) -> Parsed {
     let mut reader = Reader {
+        text,
         parser: Parser::new_from_str(text),
         anchors: HashMap::new(),
         lines_before,
@@ -185,7 +195,17 @@ fn read_chunk(text: &str, lines_before: usize, max_values: usize) -> Parsed {
         match event {
             Event::StreamStart | Event::DocumentStart(..) => {}
             Event::StreamEnd | Event::DocumentEnd => return Ok(Default::default()),
-            other => return Ok((reader.node(other, span)?, reader.duplicates)),
+            other => {
+                let value = reader.node(other, span)?;
+                // A first line without its colon starts a string that runs into the next key.
+                if value.is_string()
+                    && let Some(Err(e)) = reader.parser.next_event()
+                    && matches!(e.kind(), ErrorKind::MappingValueNotAllowed)
+                {
+                    return Err(reader.scan_error(&e));
+                }
+                return Ok((value, reader.duplicates));
+            }
         }
     }
 }
@@ -196,6 +216,7 @@ const MOST_EXPANDED: usize = 1_000_000;
 const MAX_REREAD_BYTES: usize = 8 << 20;
 
 struct Reader<'t> {
+    text: &'t str,
     parser: Parser<'t, granit_parser::StrInput<'t>>,
     anchors: HashMap<usize, Value>,
     lines_before: usize,
@@ -246,13 +267,26 @@ impl<'t> Reader<'t> {
             // libyaml notices on the next line that no colon came.
             line += 1;
         }
-        let (message, from_scanner) = go_words(e);
-        // go-yaml names no line when the error is on the first.
-        let go_line = if from_scanner && line > 1 {
-            line
-        } else {
-            line - 1
+        if matches!(e.kind(), ErrorKind::TabInPlainScalar) {
+            // The marker is at the start of the value before the tab.
+            let mut below = self.text.lines().skip(line);
+            line += below
+                .position(|line| line.trim_start_matches(' ').starts_with('\t'))
+                .map_or(0, |at| at + 1);
+        }
+        let (message, from_scanner) = match missing_bracket(self.text, e) {
+            Some(bracket) => (format!("did not find expected ',' or '{bracket}'"), false),
+            None => go_words(e),
         };
+        // go-yaml names no line when the error is on the first.
+        let go_line =
+            if matches!(e.kind(), ErrorKind::UnclosedQuotedScalar) && self.text.contains('\n') {
+                self.text.split('\n').count()
+            } else if from_scanner && line > 1 {
+                line
+            } else {
+                line - 1
+            };
         YamlError {
             line: self.lines_before + line,
             column: e.marker().col() + 1,
@@ -441,9 +475,13 @@ fn go_words(e: &ScanError) -> (String, bool) {
         ErrorKind::TabNotAllowed
         | ErrorKind::TabInBlockIndentation
         | ErrorKind::TabInIndentation
-        | ErrorKind::TabInPlainScalar
         | ErrorKind::TabAtBlockScalarStart => "found character that cannot start any token",
         ErrorKind::UnexpectedCharacter { .. } => "found character that cannot start any token",
+        ErrorKind::TabInPlainScalar => "found a tab character that violates indentation",
+        ErrorKind::MissingAnchorOrAliasName => {
+            "did not find expected alphabetic or numeric character"
+        }
+        ErrorKind::InvalidBlockScalarHeader => "did not find expected comment or line break",
         ErrorKind::UnclosedQuotedScalar => "found unexpected end of stream",
         ErrorKind::UnknownQuotedScalarEscape => "found unknown escape character",
         ErrorKind::ExpectedBlockMappingKey
@@ -476,4 +514,28 @@ fn go_words(e: &ScanError) -> (String, bool) {
         _ => return (e.info(), true),
     };
     (words.to_owned(), true)
+}
+
+/// The closing bracket that go-yaml would ask for, if the error is inside a flow collection.
+fn missing_bracket(text: &str, e: &ScanError) -> Option<char> {
+    if !matches!(
+        e.kind(),
+        ErrorKind::InvalidColonPlacement
+            | ErrorKind::InvalidTrailingSingleQuotedScalar
+            | ErrorKind::InvalidTrailingDoubleQuotedScalar
+    ) {
+        return None;
+    }
+    let (mut open, mut quoted) = (Vec::new(), false);
+    for c in text.chars().take(e.marker().index()) {
+        match c {
+            '"' => quoted = !quoted,
+            _ if quoted => {}
+            '[' => open.push(']'),
+            '{' => open.push('}'),
+            ']' | '}' => drop(open.pop()),
+            _ => {}
+        }
+    }
+    open.pop()
 }

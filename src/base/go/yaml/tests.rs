@@ -182,6 +182,30 @@ fn errors_have_kubectls_words() {
             "a:\n  b: 1\nc\nd: 1\n",
             "yaml: line 4: could not find expected ':'",
         ),
+        (
+            "a:1\nb: 2\n",
+            "yaml: line 2: mapping values are not allowed in this context",
+        ),
+        (
+            "a:\n  b: c\n\td: e\n",
+            "yaml: line 3: found a tab character that violates indentation",
+        ),
+        (
+            "a:\n  b: [\"c\"\n  d:\n  - e\n",
+            "yaml: line 2: did not find expected ',' or ']'",
+        ),
+        (
+            "a:\n  b: {c\nd:\n  e: f\n",
+            "yaml: line 2: did not find expected ',' or '}'",
+        ),
+        (
+            "a:\n  b: [\"c\" \"d\"]\n",
+            "yaml: line 1: did not find expected ',' or ']'",
+        ),
+        (
+            "a:\n  b: [\"c]\n  d: e\n",
+            "yaml: line 4: found unexpected end of stream",
+        ),
     ] {
         let error = parse_documents(text).unwrap_err();
         assert_eq!(error.to_string(), want, "for {text:?}");

@@ -21,10 +21,7 @@ impl Columns {
         }
         let mut columns = Vec::new();
         for part in text.split(',') {
-            let Some((header, path)) = part
-                .split_once(':')
-                .filter(|(_, p)| !p.contains(':') || p.contains('"') || p.contains('['))
-            else {
+            let Some((header, path)) = part.split_once(':') else {
                 return fail(format!(
                     "unexpected custom-columns spec: {part}, expected <header>:<json-path-expr>"
                 ));

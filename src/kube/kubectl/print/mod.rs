@@ -404,8 +404,8 @@ pub fn dry_run(cx: &Cx) -> Outcome<DryRun> {
             deprecated("helpers.go:714", "", "client");
             Ok(DryRun::Client)
         }
-        other @ ("true" | "false" | "t" | "f" | "1" | "0") => {
-            let on = matches!(other, "true" | "t" | "1");
+        other if go::strconv::parse_bool(other.as_bytes()).is_ok() => {
+            let on = go::strconv::parse_bool(other.as_bytes())?;
             let (place, better) = if on {
                 ("helpers.go:728", "client")
             } else {

@@ -58,7 +58,7 @@ fn compare(a: &Value, b: &Value) -> Ordering {
             _ => natural(a, b),
         },
         (Value::Bool(a), Value::Bool(b)) => a.cmp(b),
-        _ => Ordering::Equal,
+        _ => b.is_null().cmp(&a.is_null()),
     }
 }
 

@@ -72,7 +72,18 @@ pub static WHOAMI: Command = Command {
 /// The arguments are invalid or a request fails. "no" is a silent exit with status 1.
 async fn can_i(cx: &Cx) -> Outcome {
     if cx.bool("list") {
+        if cx.bool("quiet") || cx.bool("all-namespaces") || !cx.text("subresource").is_empty() {
+            return fail(
+                "list option can't be specified with neither quiet, all-namespaces nor subresource options",
+            );
+        }
+        if !cx.args().is_empty() {
+            return fail("list option must be specified with no arguments");
+        }
         return rules(cx).await;
+    }
+    if cx.bool("no-headers") {
+        return fail("--no-headers cannot be set without --list specified");
     }
     let (verb, what) = match cx.args() {
         [verb, what] => (verb, what.as_str()),
@@ -133,7 +144,7 @@ async fn decide(cx: &Cx, verb: &str, what: &str) -> Outcome {
             "verb": verb, "group": group, "resource": plural, "name": name,
             "namespace": namespace, "subresource": cx.text("subresource"),
         });
-        warn(cx, kind, verb);
+        warn(cx, kind);
     }
     if !known {
         eprintln!("Warning: verb '{verb}' is not a known verb\n");
@@ -166,8 +177,8 @@ async fn decide(cx: &Cx, verb: &str, what: &str) -> Outcome {
 
 /// Group and plural; an unknown word stays as it is, with a warning.
 async fn resource(cx: &Cx, word: &str) -> (String, String) {
-    if word == "*" {
-        return ("*".to_owned(), "*".to_owned());
+    if matches!(word, "*" | "users" | "groups") {
+        return (String::new(), word.to_owned());
     }
     let known = discovery::ensure(cx, 2).await;
     if known.is_ok()
@@ -182,10 +193,10 @@ async fn resource(cx: &Cx, word: &str) -> (String, String) {
         eprintln!("Warning: the server doesn't have a resource type '{plural}' in group '{group}'");
     }
     eprintln!();
-    (group.to_owned(), plural.to_owned())
+    (String::new(), word.to_owned())
 }
 
-fn warn(cx: &Cx, kind: &str, _: &str) {
+fn warn(cx: &Cx, kind: &str) {
     if let Some(res) = kube_api::resources::Registry::builtin().by_name(kind)
         && !res.namespaced
         && !cx.bool("all-namespaces")

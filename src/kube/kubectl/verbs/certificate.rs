@@ -95,9 +95,12 @@ async fn certificate(cx: &Cx) -> Outcome {
     discovery::ensure(cx, 4).await?;
     let mut errors = Vec::new();
     for name in names {
-        let name = name.strip_prefix("csr/").unwrap_or(&name).to_owned();
         let done = async {
-            let mut csr = cx.client()?.get(&res.path("", &name)).await?;
+            let item = crate::source::fetch(cx, res, &name).await?;
+            if !item.res.is(res) {
+                return fail(format!("{name} is not a certificate signing request"));
+            }
+            let mut csr = item.object.clone();
             if list(&csr, "status.conditions")
                 .iter()
                 .any(|c| text(c, "type") == kind)
@@ -114,7 +117,7 @@ async fn certificate(cx: &Cx) -> Outcome {
                 conditions.push(condition);
             }
             cx.client()?
-                .put(&format!("{}/approval", res.path("", &name)), &csr)
+                .put(&format!("{}/approval", item.path()), &csr)
                 .await
         };
         match done.await {

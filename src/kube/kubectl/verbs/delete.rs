@@ -102,7 +102,7 @@ async fn run(cx: &Cx) -> Outcome {
     if !cx.text("raw").is_empty() {
         let body = cx
             .client()?
-            .bytes(Method::DELETE, cx.text("raw"), &[], "")
+            .bytes(Method::DELETE, cx.flags.raw_path()?, &[], "")
             .await?;
         return crate::cx::put_bytes(&body);
     }

@@ -84,7 +84,7 @@ pub fn worse(e: Error) -> Error {
         return e;
     }
     let (message, _) = e.report();
-    eprintln!("{message}");
+    eprintln!("{}", message.strip_suffix('\n').unwrap_or(&message));
     Error::Exit(2)
 }
 

@@ -24,7 +24,6 @@ enum Fate {
 
 const DAEMON: &str = "DaemonSet-managed Pods (use --ignore-daemonsets to ignore)";
 const LOCAL: &str = "Pods with local storage (use --delete-emptydir-data to override)";
-/// Google's kubectl says "cannot delete" twice of these.
 const BARE: &str = "Pods that declare no controller (use --force to override)";
 
 fn fate(cx: &Cx, pod: &Value) -> Fate {
@@ -171,9 +170,13 @@ const PAUSE: Duration = Duration::from_secs(5);
 async fn one(cx: &Cx, pod: &Value, dry_run: DryRun, limit: &Limit) -> Outcome {
     let (space, pod_name) = (namespace(pod), name(pod));
     let direct = cx.bool("disable-eviction");
-    let word = if direct { "deleting" } else { "evicting" };
     loop {
-        say(format!("{word} pod {space}/{pod_name}{}", suffix(dry_run)))?;
+        if !direct || dry_run == DryRun::Client {
+            say(format!(
+                "evicting pod {space}/{pod_name}{}",
+                suffix(dry_run)
+            ))?;
+        }
         if dry_run == DryRun::Client {
             return Ok(());
         }
@@ -209,7 +212,7 @@ async fn one(cx: &Cx, pod: &Value, dry_run: DryRun, limit: &Limit) -> Outcome {
     let gone = until::gone(cx, &item, kube_api::object::uid(&item.object), left).await;
     if let Err(e) = gone {
         let why = if limit.reached() {
-            format!("global timeout reached: {}", limit.shown)
+            "context deadline exceeded".to_owned()
         } else {
             e.to_string()
         };

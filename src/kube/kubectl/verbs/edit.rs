@@ -2,22 +2,22 @@
 //!
 //! Reference: `kubectl/pkg/cmd/util/editor/editoptions.go` of Kubernetes 1.37.
 
-use super::LAST_APPLIED;
+use super::create::{creation_target, save_config};
 use crate::client::{MERGE_PATCH, STRATEGIC_PATCH};
 use crate::command::{Action, Arguments, Command};
 use crate::cx::Cx;
-use crate::discovery;
 use crate::error::{Error, Outcome, fail};
 use crate::flags;
-use crate::print::Results;
+use crate::print::{DryRun, Format, Results};
 use crate::record::record;
+use crate::source::manifest;
 use crate::source::{self, Item, Wanted};
 use go::pflag::{Flag, Kind};
-use kube_api::object::{list, text};
-use kube_api::request::Target;
+use kube_api::object::{self, list, text};
+
 use serde_json::{Value, json};
 use std::io::Write as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 #[rustfmt::skip]
 pub static EDIT: Command = Command {
@@ -45,29 +45,36 @@ const HEAD: &str = "# Please edit the object below. Lines beginning with a '#' w
 /// # Errors
 /// The arguments are invalid, a request fails, or the editor fails.
 async fn run(cx: &Cx) -> Outcome {
-    let results = Results::new(cx)?;
-    let items = chosen(cx).await?;
+    let mut items = chosen(cx).await?;
     if items.is_empty() {
         return fail("edit cancelled, no objects found");
     }
-    for item in &items {
-        one(cx, item, &results).await?;
+    for item in &mut items {
+        if !cx.text("subresource").is_empty() {
+            item.object = cx.client()?.get(&path(cx, item)).await?;
+        }
+        object::remove(&mut item.object, "metadata.managedFields");
     }
-    Ok(())
+    session(cx, &items, HEAD, |item, edited| {
+        let shape = item.res.shape();
+        let patch = kube_api::threeway::patch(&item.object, edited, &item.object, shape.as_deref());
+        (patch, shape.map_or(MERGE_PATCH, |_| STRATEGIC_PATCH))
+    })
+    .await
 }
 
-/// What is to be edited; a type alone means all of its objects.
+fn path(cx: &Cx, item: &Item) -> String {
+    match cx.text("subresource") {
+        "" => item.path(),
+        subresource => format!("{}/{subresource}", item.path()),
+    }
+}
+
+/// The objects to edit; a type alone means all of its objects.
 ///
 /// # Errors
 /// The arguments are invalid or a request fails.
 pub async fn chosen(cx: &Cx) -> Outcome<Vec<Item>> {
-    if let [kind] = cx.args()
-        && !kind.contains('/')
-        && !cx.flags.has_files()
-    {
-        discovery::ensure(cx, 5).await?;
-        return source::list(cx, &crate::mapping::by_name(cx, kind).await?, false).await;
-    }
     let wanted = Wanted {
         by_selector: true,
         fetch: true,
@@ -76,201 +83,195 @@ pub async fn chosen(cx: &Cx) -> Outcome<Vec<Item>> {
     Error::collect(errors).map(|()| items)
 }
 
-/// The text without the lines that are comments.
-pub fn uncommented(text: &str) -> String {
-    text.split_inclusive('\n')
-        .filter(|line| !line.trim_start().starts_with('#'))
-        .collect()
-}
+/// Given an item and its edited version, returns the patch and its media type.
+type Diff = fn(&Item, &Value) -> (Value, &'static str);
 
-/// The object as shown in the editor, without managed fields.
-fn shown(item: &Item) -> Value {
-    let mut object = item.object.clone();
-    if let Some(metadata) = object["metadata"].as_object_mut() {
-        metadata.remove("managedFields");
-    }
-    object
-}
-
-async fn one(cx: &Cx, item: &Item, results: &Results<'_>) -> Outcome {
-    let original = shown(item);
-    let body = go::yaml::to_string(&original);
-    let mut content = format!("{HEAD}{body}");
-    let mut reasons: Vec<String> = Vec::new();
-    let mut last: Option<String> = None;
+/// Opens the items in the editor, below `head`, until the changes are saved or the user gives up.
+///
+/// # Errors
+/// The editor fails, or the changes can't be saved. They are then kept in a file.
+pub async fn session(cx: &Cx, items: &[Item], head: &str, diff: Diff) -> Outcome {
+    let shown = match items {
+        [only] => only.object.clone(),
+        _ => {
+            let objects = Vec::from_iter(items.iter().map(|item| &item.object));
+            json!({"apiVersion": "v1", "items": objects, "kind": "List", "metadata": {}})
+        }
+    };
+    let as_json = cx.text("output") == "json";
+    let mut body = format(cx)?.render(cx, &shown)?;
+    let mut problems = String::new();
     loop {
-        let (edited, path) = open_editor(&content, false)?;
-        let stripped = uncommented(&edited);
-        if stripped.trim_end() == body.trim_end() {
-            let _ = std::fs::remove_file(&path);
+        let content = if as_json {
+            body.clone()
+        } else {
+            format!("{head}{problems}{body}")
+        };
+        let (edited, file) = open_editor(&content, as_json)?;
+        // Only the header goes: in a block scalar, a line that starts with `#` is data.
+        let edited: String = edited
+            .split_inclusive('\n')
+            .skip_while(|line| line.starts_with('#'))
+            .collect();
+        let result = if !problems.is_empty() && edited == body {
+            fail("Edit cancelled, no valid changes were saved.")
+        } else if go::yaml::parse_one(&edited).is_ok_and(|edited| edited == shown) {
             eprintln!("Edit cancelled, no changes made.");
+            Ok(String::new())
+        } else {
+            save(cx, items, &edited, &file, diff).await
+        };
+        problems = result.inspect_err(|e| {
+            if !matches!(e, Error::Exit(_)) {
+                eprintln!("A copy of your changes has been stored to {file:?}");
+            }
+        })?;
+        // A leftover temporary file does no harm.
+        let _ = std::fs::remove_file(&file);
+        if problems.is_empty() {
             return Ok(());
         }
-        if stripped.trim().is_empty() {
-            let _ = std::fs::remove_file(&path);
-            eprintln!("Edit cancelled, saved file was empty.");
-            return Ok(());
-        }
-        if last.as_ref() == Some(&stripped) && !reasons.is_empty() {
-            eprintln!(
-                "A copy of your changes has been stored to \"{}\"",
-                path.display()
-            );
-            return fail("Edit cancelled, no valid changes were saved.");
-        }
-        match save(cx, item, &original, &stripped).await {
-            Ok(None) => {
-                let _ = std::fs::remove_file(&path);
-                eprintln!("Edit cancelled, no changes made.");
-                return Ok(());
-            }
-            Ok(Some(after)) => {
-                let _ = std::fs::remove_file(&path);
-                return results.print(&item.res, &after, "edited");
-            }
-            Err(e @ Error::Unreached(..)) => {
-                eprintln!(
-                    "A copy of your changes has been stored to \"{}\"",
-                    path.display()
-                );
-                return Err(e);
-            }
-            Err(e) if e.is_not_found() => {
-                eprintln!(
-                    "error: {} \"{}\" could not be found on the server",
-                    item.res.qualified(),
-                    item.name
-                );
-                eprintln!(
-                    "The edits you made on deleted resources have been saved to \"{}\"",
-                    path.display()
-                );
-                return Err(Error::Exit(1));
-            }
-            // On a decoding error or a conflict, keep the file.
-            Err(Error::Status(status)) if text(&status, "reason") != "Invalid" => {
-                eprintln!(
-                    "error: {} \"{}\" could not be patched: {}",
-                    item.res.qualified(),
-                    item.name,
-                    text(&status, "message")
-                );
-                eprintln!(
-                    "You can run `kubectl replace -f {}` to try this update again.",
-                    path.display()
-                );
-                return Err(Error::Exit(1));
-            }
-            Err(e) => {
-                reasons = reasons_of(&e);
-                if matches!(e, Error::Status(_)) {
-                    eprintln!(
-                        "error: {} \"{}\" is invalid",
-                        item.res.qualified(),
-                        item.name
-                    );
-                }
-                content = format!("{}{stripped}", head_with(item, &e, &reasons));
-                last = Some(stripped);
-                let _ = std::fs::remove_file(&path);
-            }
-        }
+        body = edited;
     }
 }
 
-fn reasons_of(e: &Error) -> Vec<String> {
-    match e {
-        Error::Status(status) if !list(status, "details.causes").is_empty() => {
-            list(status, "details.causes")
-                .iter()
-                .map(|c| format!("{}: {}", text(c, "field"), text(c, "message")))
-                .collect()
-        }
-        other => vec![other.to_string()],
-    }
-}
-
-/// The head of the reopened file, with the failures in it.
-fn head_with(item: &Item, e: &Error, reasons: &[String]) -> String {
-    let mut head = HEAD.to_owned();
-    let comment = |text: &str| text.replace('\n', "\n# ");
-    match e {
-        Error::Status(_) => {
-            head.push_str(&format!(
-                "# {} \"{}\" was not valid:\n",
-                item.res.qualified(),
-                item.name
-            ));
-            for reason in reasons {
-                head.push_str(&format!("# * {}\n", comment(reason)));
-            }
-        }
-        other => head.push_str(&format!(
-            "# The edited file had a syntax error: {}\n",
-            comment(&other.to_string())
+fn format(cx: &Cx) -> Outcome<Format> {
+    match cx.text("output") {
+        "" | "yaml" => Ok(Format::Yaml),
+        "json" => Ok(Format::Json),
+        "kyaml" => Ok(Format::Kyaml),
+        other => fail(format!(
+            "unable to match a printer suitable for the output format {other:?}, allowed formats are: json,kyaml,yaml"
         )),
     }
-    head.push_str("#\n");
-    head
 }
 
-async fn save(cx: &Cx, item: &Item, original: &Value, edited: &str) -> Outcome<Option<Value>> {
-    let mut edited = go::yaml::parse_one(edited).map_err(|e| {
-        Error::Message(format!(
-            "error parsing edited-file: error converting YAML to JSON: {e}"
-        ))
-    })?;
-    if edited == *original {
-        return Ok(None);
+/// `deployments.apps "web"`
+fn subject(item: &Item) -> String {
+    format!("{} {}", item.res.qualified(), go::quote(&item.name))
+}
+
+fn comment(text: &str) -> String {
+    format!("# {}\n#\n", text.replace('\n', "\n# "))
+}
+
+/// Reports an invalid object, and returns the comment for the reopened file.
+fn invalid(item: &Item, causes: &[String]) -> String {
+    eprintln!("error: {} is invalid", subject(item));
+    comment(&format!(
+        "{} was not valid:\n* {}",
+        subject(item),
+        causes.join("\n* ")
+    ))
+}
+
+/// Saves the edited text. Returns comments on what the user should correct; empty if nothing.
+async fn save(cx: &Cx, items: &[Item], edited: &str, file: &Path, diff: Diff) -> Outcome<String> {
+    let objects = match parse(edited, &items[0], manifest::validates(cx)?) {
+        Ok(objects) => objects,
+        Err(problems) => return Ok(problems),
+    };
+    if objects.is_empty() {
+        eprintln!("Edit cancelled, saved file was empty.");
     }
-    for field in ["apiVersion", "kind", "metadata.name"] {
-        if text(&edited, field) != text(original, field) {
-            return fail("At least one of apiVersion, kind and name was changed");
+    let results = Results::new(cx)?;
+    let (mut problems, mut advice) = (String::new(), None);
+    for mut edited in objects {
+        let item = original(items, &edited)?;
+        if cx.bool("save-config") {
+            save_config(&mut edited);
+        }
+        record(cx, &mut edited);
+        if edited == item.object {
+            results.print(&item.res, &edited, "skipped")?;
+            continue;
+        }
+        let (patch, media_type) = diff(item, &edited);
+        let patch = go::json::compact(&patch);
+        if cx.bool("output-patch") {
+            crate::cx::say(format!("Patch: {patch}"))?;
+        }
+        let path = creation_target(cx, path(cx, item), DryRun::None).finish();
+        match cx.client()?.patch(&path, media_type, patch).await {
+            Ok(after) => results.print(&item.res, &after, "edited")?,
+            Err(Error::Status(status)) if status["reason"] == "Invalid" => {
+                let causes = list(&status, "details.causes").iter();
+                let causes =
+                    causes.map(|c| format!("{}: {}", text(c, "field"), text(c, "message")));
+                problems += &invalid(item, &Vec::from_iter(causes));
+            }
+            Err(e) if e.is_not_found() => {
+                eprintln!("error: {} could not be found on the server", subject(item));
+                advice = Some(format!(
+                    "The edits you made on deleted resources have been saved to {file:?}"
+                ));
+            }
+            Err(e) => {
+                eprintln!("error: {} could not be patched: {e}", subject(item));
+                advice = Some(format!(
+                    "You can run `kubectl replace -f {}` to try this update again.",
+                    file.display()
+                ));
+            }
         }
     }
-    record(cx, &mut edited);
-    let shape = item.res.shape();
-    let mut patch = kube_api::threeway::patch(original, &edited, original, shape.as_deref());
-    if patch == json!({}) {
-        return Ok(None);
-    }
-    // Include the resource version, to detect concurrent changes.
-    if let Some(metadata) = patch.get_mut("metadata").and_then(Value::as_object_mut) {
-        metadata.remove("managedFields");
-    }
-    let media_type = if shape.is_some() {
-        STRATEGIC_PATCH
-    } else {
-        MERGE_PATCH
+    let Some(advice) = advice else {
+        return Ok(problems);
     };
-    let mut path = item.path();
-    if !cx.text("subresource").is_empty() {
-        path = format!("{path}/{}", cx.text("subresource"));
+    eprintln!("{advice}");
+    Err(Error::Exit(1))
+}
+
+/// The edited objects, or a comment that says why they can't be read.
+fn parse(edited: &str, first: &Item, validates: bool) -> Result<Vec<Value>, String> {
+    let syntax = |why: String| comment(&format!("The edited file had a syntax error: {why}"));
+    let refused = |why: String| {
+        invalid(
+            first,
+            &[format!(
+                "<nil>: Invalid value: \"The edited file failed validation\": {why}"
+            )],
+        )
+    };
+    let document = match go::yaml::parse_one(edited) {
+        Ok(Value::Null) if !validates => return Ok(Vec::new()),
+        Ok(document) => document,
+        Err(e) if validates => return Err(refused(e.to_string())),
+        Err(e) => return Err(syntax(e.to_string())),
+    };
+    if validates {
+        manifest::validate(&document).map_err(|e| refused(e.to_string()))?;
     }
-    if cx.bool("save-config") {
-        let mut whole = edited.clone();
-        super::create::save_config(&mut whole);
-        patch["metadata"]["annotations"][LAST_APPLIED] =
-            whole["metadata"]["annotations"][LAST_APPLIED].clone();
+    let objects = manifest::flatten(document);
+    for object in &objects {
+        manifest::check_metadata(object, "edited-file").map_err(|e| syntax(e.to_string()))?;
     }
-    if cx.bool("output-patch") {
-        crate::cx::say(format!("Patch: {}", go::json::compact(&patch)))?;
-    }
-    let path = Target::new(path)
-        .with("fieldManager", cx.text("field-manager"))
-        .with("fieldValidation", "Strict")
-        .finish();
-    cx.client()?
-        .patch(&path, media_type, go::json::compact(&patch))
-        .await
-        .map(Some)
+    Ok(objects)
+}
+
+/// The item that an edited object came from.
+fn original<'a>(items: &'a [Item], edited: &Value) -> Outcome<&'a Item> {
+    let is_same = |item: &&Item| {
+        ["apiVersion", "kind", "metadata.name"]
+            .iter()
+            .all(|field| text(edited, field) == text(&item.object, field))
+    };
+    let Some(first) = items.iter().find(is_same) else {
+        return fail("At least one of apiVersion, kind and name was changed");
+    };
+    let namespace = object::namespace(edited);
+    items
+        .iter()
+        .filter(is_same)
+        .find(|item| namespace.is_empty() || namespace == item.namespace)
+        .ok_or_else(|| source::wrong_namespace(namespace, &first.namespace))
 }
 
 /// Opens the editor on a temporary file and returns what was saved, and where.
 ///
 /// # Errors
 /// The editor can't be started, or fails.
-pub fn open_editor(content: &str, as_json: bool) -> Outcome<(String, PathBuf)> {
+fn open_editor(content: &str, as_json: bool) -> Outcome<(String, PathBuf)> {
     let mut file = tempfile::Builder::new()
         .prefix("kubectl-edit-")
         .suffix(if as_json { ".json" } else { ".yaml" })

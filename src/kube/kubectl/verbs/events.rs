@@ -5,7 +5,7 @@
 use super::describe::since;
 use crate::command::{Action, Command};
 use crate::cx::{Cx, put};
-use crate::error::{Outcome, fail};
+use crate::error::{Error, Outcome, fail};
 use crate::flags;
 use crate::mapping;
 use crate::print::Format;
@@ -49,7 +49,9 @@ async fn events(cx: &Cx) -> Outcome {
         let Some((kind, name)) = target.split_once('/') else {
             return fail("--for must be in resource/name form");
         };
-        let res = mapping::by_name(cx, kind).await?;
+        let res = mapping::by_name(cx, kind)
+            .await
+            .map_err(Error::unprefixed)?;
         selector = format!(
             "involvedObject.kind={},involvedObject.name={name}",
             res.kind

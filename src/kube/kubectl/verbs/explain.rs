@@ -78,6 +78,9 @@ async fn run(cx: &Cx) -> Outcome {
 /// The resource and the path in it: `pods.spec.containers`,
 /// `deployments.apps.spec`.
 async fn resolve(cx: &Cx, path: &str) -> Outcome<(Res, Vec<String>)> {
+    if path.contains('[') {
+        return fail("invalid jsonpath syntax, first node must be field node");
+    }
     let parts: Vec<&str> = path.split('.').collect();
     let version = cx.text("api-version");
     // The longest prefix that names a resource with its group wins.

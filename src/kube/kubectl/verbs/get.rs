@@ -64,7 +64,7 @@ pub(super) struct Query {
 impl Query {
     /// Path and query of the request.
     pub fn target(&self, cx: &Cx) -> Target {
-        let mut path = self.res.path(&self.namespace, &self.name);
+        let mut path = crate::mapping::path(&self.res, &self.namespace, &self.name);
         if !cx.text("subresource").is_empty() {
             path = format!("{path}/{}", cx.text("subresource"));
         }
@@ -83,19 +83,7 @@ impl Query {
 /// The arguments are invalid or a request fails.
 async fn run(cx: &Cx) -> Outcome {
     if !cx.text("raw").is_empty() {
-        if !cx.args().is_empty() {
-            return fail("arguments may not be passed when --raw is specified");
-        }
-        let body = cx
-            .client()?
-            .bytes(
-                Method::GET,
-                cx.text("raw"),
-                &[("accept", "application/json, */*")],
-                "",
-            )
-            .await?;
-        return put_bytes(&body);
+        return raw(cx).await;
     }
     let format = Format::from_flags(cx, true)?;
     let watching = cx.bool("watch") || cx.bool("watch-only");
@@ -122,20 +110,32 @@ async fn run(cx: &Cx) -> Outcome {
             cx.text("output")
         ));
     }
-    let queries = queries(cx).await?;
+    let (queries, errors) = queries(cx).await?;
     if watching {
+        Error::collect(errors)?;
         return match super::watch::run(cx, &format, &queries).await {
             Err(e) if tolerated(cx, &e) => Ok(()),
             other => other,
         };
     }
     if format.is_table() {
-        return tables(cx, &queries, &format).await;
+        return tables(cx, &queries, &format, errors)
+            .await
+            .map_err(Error::unprefixed);
     }
-    objects(cx, &queries, &format).await
+    objects(cx, &queries, &format, errors).await
 }
 
-async fn queries(cx: &Cx) -> Outcome<Vec<Query>> {
+async fn raw(cx: &Cx) -> Outcome {
+    if !cx.args().is_empty() {
+        return fail("arguments may not be passed when --raw is specified");
+    }
+    let (path, headers) = (cx.flags.raw_path()?, [("accept", "application/json, */*")]);
+    put_bytes(&cx.client()?.bytes(Method::GET, path, &headers, "").await?)
+}
+
+/// The requests to make, and the errors in manifests.
+async fn queries(cx: &Cx) -> Outcome<(Vec<Query>, Vec<Error>)> {
     let everywhere = cx.bool("all-namespaces");
     let selector = !cx.text("selector").is_empty() || !cx.text("field-selector").is_empty();
     let from_item = |item: &Item| Query {
@@ -149,11 +149,8 @@ async fn queries(cx: &Cx) -> Outcome<Vec<Query>> {
                 "when paths, URLs, or stdin is provided as input, you may not specify resource arguments as well",
             );
         }
-        return Ok(source::from_files(cx)
-            .await?
-            .iter()
-            .map(from_item)
-            .collect());
+        let (items, errors) = source::manifest::read(cx).await?;
+        return Ok((items.iter().map(from_item).collect(), errors));
     }
     if cx.args().is_empty() {
         eprint!(
@@ -164,17 +161,13 @@ async fn queries(cx: &Cx) -> Outcome<Vec<Query>> {
             "Required resource not specified.\nUse \"kubectl explain <resource>\" for a detailed description of that resource (e.g. kubectl explain pods).",
         );
     }
-    match source::from_args(cx, cx.args()).await? {
-        Selection::Named(_) if everywhere => {
-            fail("a resource cannot be retrieved by name across all namespaces")
-        }
-        Selection::Named(_) if !cx.text("selector").is_empty() => {
+    let queries = match source::from_args(cx, cx.args()).await? {
+        Selection::Named(_) if selector => {
             fail("name cannot be provided when a selector is specified")
         }
-        Selection::Named(_) if selector => fail(
-            "name cannot be provided when a field selector is specified"
-                .replace("field selector", "selector"),
-        ),
+        Selection::Kinds(_) if !cx.text("subresource").is_empty() => {
+            fail("subresource cannot be used when bulk resources are specified")
+        }
         Selection::Named(items) => Ok(items.iter().map(from_item).collect()),
         Selection::Kinds(kinds) => {
             let namespace = cx.namespace()?;
@@ -191,7 +184,8 @@ async fn queries(cx: &Cx) -> Outcome<Vec<Query>> {
                 })
                 .collect())
         }
-    }
+    };
+    Ok((queries?, Vec::new()))
 }
 
 /// Options of a kind's table.
@@ -250,7 +244,7 @@ pub(super) async fn table(cx: &Cx, query: &Query) -> Outcome<Value> {
     })?;
     loop {
         let more = text(&whole, "metadata.continue").to_owned();
-        if more.is_empty() || query.name.is_empty().eq(&false) {
+        if more.is_empty() || !query.name.is_empty() {
             return Ok(whole);
         }
         let mut page = client
@@ -264,10 +258,10 @@ pub(super) async fn table(cx: &Cx, query: &Query) -> Outcome<Value> {
     }
 }
 
-async fn tables(cx: &Cx, queries: &[Query], format: &Format) -> Outcome {
+async fn tables(cx: &Cx, queries: &[Query], format: &Format, mut errors: Vec<Error>) -> Outcome {
     let several = queries.windows(2).any(|pair| pair[0].res != pair[1].res);
     let mut groups: Vec<(Res, Vec<Value>, Vec<Value>)> = Vec::new();
-    let mut errors = Vec::new();
+
     for query in queries {
         let found = match cx.bool("server-print") {
             true => table(cx, query).await,
@@ -289,7 +283,7 @@ async fn tables(cx: &Cx, queries: &[Query], format: &Format) -> Outcome {
                 }
             }
             Err(e) if tolerated(cx, &e) => {}
-            Err(e) => errors.push(e),
+            Err(e) => errors.push(source::blame_namespace(cx, &query.namespace, e).await),
         }
     }
     let mut written = false;
@@ -297,12 +291,12 @@ async fn tables(cx: &Cx, queries: &[Query], format: &Format) -> Outcome {
         if rows.is_empty() {
             continue;
         }
-        if !cx.text("sort-by").is_empty() {
-            match sort::sort_by(&mut rows, cx.text("sort-by"), |row| &row["object"]) {
-                // Rows that all lack the field stay as they are.
-                Err(Error::Message(why)) if why.starts_with("couldn't find any field") => {}
-                done => done?,
-            }
+        // Google's kubectl silently drops a table that it can't sort.
+        if !cx.text("sort-by").is_empty()
+            && rows.len() > 1
+            && sort::sort_by(&mut rows, cx.text("sort-by"), |row| &row["object"]).is_err()
+        {
+            continue;
         }
         let lines = table::lines(&columns, &rows, &options(cx, format, &res, several), "");
         let mut out = String::new();
@@ -329,7 +323,7 @@ fn plain_table(object: &Value) -> Value {
         let age = super::describe::since(text(object, "metadata.creationTimestamp"));
         json!({"cells": [kube_api::object::name(object), age], "object": object})
     });
-    json!({"columnDefinitions": [{"name": "Name"}, {"name": "Age"}], "rows": Value::from_iter(rows)})
+    json!({"columnDefinitions": [{"name": "Name", "format": "name"}, {"name": "Age"}], "rows": Value::from_iter(rows)})
 }
 
 fn say_nothing_found(cx: &Cx, queries: &[Query]) -> Outcome {
@@ -342,9 +336,9 @@ fn say_nothing_found(cx: &Cx, queries: &[Query]) -> Outcome {
     Ok(())
 }
 
-async fn objects(cx: &Cx, queries: &[Query], format: &Format) -> Outcome {
+async fn objects(cx: &Cx, queries: &[Query], format: &Format, mut errors: Vec<Error>) -> Outcome {
     let mut items: Vec<Value> = Vec::new();
-    let mut errors = Vec::new();
+
     let single = matches!(queries, [only] if !only.name.is_empty());
     for query in queries {
         let found = if query.name.is_empty() {
@@ -360,10 +354,10 @@ async fn objects(cx: &Cx, queries: &[Query], format: &Format) -> Outcome {
         match found {
             Ok(found) => items.extend::<Vec<Value>>(found),
             Err(e) if tolerated(cx, &e) => {}
-            Err(e) => errors.push(e),
+            Err(e) => errors.push(source::blame_namespace(cx, &query.namespace, e).await),
         }
     }
-    if items.is_empty() && single {
+    if items.is_empty() && (single || cx.bool("ignore-not-found")) {
         return Error::collect(errors);
     }
     if !cx.text("sort-by").is_empty() {

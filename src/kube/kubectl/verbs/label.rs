@@ -74,7 +74,9 @@ async fn run(cx: &Cx) -> Outcome {
         ("annotation", "annotations")
     };
     // Pairs come last; whatever is before them names resources.
-    let is_pair = |word: &String| word.contains('=') || word.ends_with('-') && word.len() > 1;
+    let is_pair = |word: &String| {
+        word.contains('=') && !word.starts_with('=') || word.ends_with('-') && word.len() > 1
+    };
     let from = cx
         .args()
         .iter()
@@ -94,6 +96,11 @@ async fn run(cx: &Cx) -> Outcome {
     if local && dry_run == DryRun::Server {
         return fail(
             "cannot specify --local and --dry-run=server - did you mean --dry-run=client?",
+        );
+    }
+    if local && !resources.is_empty() {
+        return fail(
+            "can only use local files by -f pod.yaml or --filename=pod.json when --local=true is set",
         );
     }
     if local && !cx.flags.has_files() {
@@ -116,9 +123,10 @@ async fn run(cx: &Cx) -> Outcome {
     if !cx.text("resource-version").is_empty() && items.len() > 1 {
         return fail("--resource-version may only be used with a single resource");
     }
+    let several = items.len() > 1 || cx.bool("all") || !cx.text("selector").is_empty();
     for item in items {
         if listing && pairs.is_empty() {
-            list(&item.object, field)?;
+            list(&item, &item.object, field, several)?;
             continue;
         }
         match one(
@@ -130,7 +138,7 @@ async fn run(cx: &Cx) -> Outcome {
         )
         .await
         {
-            Ok((object, _)) if listing => list(&object, field)?,
+            Ok((object, _)) if listing => list(&item, &object, field, several)?,
             Ok((object, happened)) => results.print(&item.res, &object, happened)?,
             Err(e) => errors.push(e),
         }
@@ -158,7 +166,8 @@ fn parse(pairs: &[String], labels: bool) -> Outcome<Change> {
                     format!("invalid annotation format: {pair}")
                 });
             }
-            if labels && let Some(why) = label_value_problem(value) {
+            let why = kube_api::names::label_value(value).join(";");
+            if labels && !why.is_empty() {
                 return fail(format!("invalid label value: {}: {why}", go::quote(pair)));
             }
             change.set.push((key.to_owned(), value.to_owned()));
@@ -194,23 +203,19 @@ fn parse(pairs: &[String], labels: bool) -> Outcome<Change> {
     Ok(change)
 }
 
-fn label_value_problem(value: &str) -> Option<String> {
-    if value.len() > 63 {
-        return Some("must be no more than 63 bytes".to_owned());
+fn list(item: &Item, object: &Value, field: &str, several: bool) -> Outcome {
+    if several {
+        say(format!(
+            "Listing {field} for {}.{}/{}:",
+            item.res.kind, item.res.group, item.name
+        ))?;
     }
-    let bytes = value.as_bytes();
-    let edge = |b: Option<&u8>| b.is_none_or(u8::is_ascii_alphanumeric);
-    let good = bytes
-        .iter()
-        .all(|b| b.is_ascii_alphanumeric() || matches!(b, b'-' | b'_' | b'.'))
-        && edge(bytes.first())
-        && edge(bytes.last());
-    (!good).then(|| "a valid label must be an empty string or consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyValue',  or 'my_value',  or '12345', regex used for validation is '(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?')".to_owned())
-}
-
-fn list(object: &Value, field: &str) -> Outcome {
+    let indent = if several { " " } else { "" };
     for (key, value) in object["metadata"][field].as_object().into_iter().flatten() {
-        say(format!("{key}={}", value.as_str().unwrap_or_default()))?;
+        say(format!(
+            "{indent}{key}={}",
+            value.as_str().unwrap_or_default()
+        ))?;
     }
     Ok(())
 }

@@ -17,7 +17,7 @@ use serde_json::Value;
 #[rustfmt::skip]
 pub static LOGS: Command = Command {
     path: "logs",
-    aliases: &["log"],
+    
     about: "Print the logs for a container in a pod",
     usage: "[-f] [-p] (POD | TYPE/NAME) [-c CONTAINER]",
     flags: &[&[
@@ -153,6 +153,12 @@ fn check(cx: &Cx, container: &str) -> Outcome {
             "--all-containers=true should not be specified with container name {container}"
         ));
     }
+    let time = cx.text("since-time");
+    if !time.is_empty() && kube_api::time::parse(time).is_none() {
+        return fail(format!(
+            "parsing time {time:?} as \"2006-01-02T15:04:05Z07:00\": cannot parse {time:?} as \"2006\""
+        ));
+    }
     let since = cx.flags.duration("since");
     if since.is_none() {
         return fail("--since must be greater than 0");
@@ -160,7 +166,7 @@ fn check(cx: &Cx, container: &str) -> Outcome {
     if since.is_some_and(|s| !s.is_zero()) && !cx.text("since-time").is_empty() {
         return fail("at most one of `sinceTime` or `sinceSeconds` may be specified");
     }
-    if cx.flags.given("limit-bytes") && cx.flags.int("limit-bytes") <= 0 {
+    if cx.flags.int("limit-bytes") < 0 {
         return fail("--limit-bytes must be greater than 0");
     }
     if cx.flags.int("tail") < -1 {
@@ -219,7 +225,7 @@ fn path(cx: &Cx, pod: &Value, container: &str, by_selector: bool) -> String {
         )
         .with_some(
             "limitBytes",
-            if cx.flags.given("limit-bytes") {
+            if cx.flags.int("limit-bytes") > 0 {
                 cx.text("limit-bytes")
             } else {
                 ""

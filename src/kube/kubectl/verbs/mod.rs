@@ -33,6 +33,7 @@ mod rollout;
 mod run;
 mod scale;
 mod set;
+mod taint;
 mod top;
 mod until;
 mod version;
@@ -40,6 +41,7 @@ mod wait;
 mod watch;
 
 use crate::command::Command;
+use crate::error::{Outcome, fail};
 use serde_json::Value;
 
 pub use diff::worse;
@@ -68,7 +70,7 @@ pub static KUBECTL: Command = Command {
         &node::CORDON,
         &node::UNCORDON,
         &node::DRAIN,
-        &node::TAINT,
+        &taint::TAINT,
         &describe::DESCRIBE,
         &logs::LOGS,
         &Command::unsupported("attach", "the API server has no attach subresource for simulated containers"),
@@ -104,4 +106,16 @@ pub static KUBECTL: Command = Command {
 pub fn int_or_text(text: &str) -> Value {
     text.parse::<i32>()
         .map_or_else(|_| Value::from(text), Value::from)
+}
+
+/// Checks the name of an environment variable. kubectl is stricter than the server.
+fn check_variable(name: &str) -> Outcome {
+    let first = |c: char| c.is_ascii_alphabetic() || matches!(c, '-' | '.' | '_');
+    if !name.starts_with(first) || !name.chars().all(|c| first(c) || c.is_ascii_digit()) {
+        return fail(format!(
+            "{} is not a valid key name: a valid environment variable name must consist of alphabetic characters, digits, '_', '-', or '.', and must not start with a digit (e.g. 'my.env-name',  or 'MY_ENV.NAME',  or 'MyEnvName1', regex used for validation is '[-._a-zA-Z][-._a-zA-Z0-9]*')",
+            go::quote(name)
+        ));
+    }
+    Ok(())
 }

@@ -1,7 +1,6 @@
-//! `kubectl cordon`, `uncordon`, `drain` (eviction is in [`super::drain`]), `taint`.
+//! `kubectl cordon`, `uncordon`, `drain` (eviction is in [`super::drain`]).
 //!
-//! Reference: `kubectl/pkg/cmd/drain`, `kubectl/pkg/drain`,
-//! `kubectl/pkg/cmd/taint` of Kubernetes 1.37.
+//! Reference: `kubectl/pkg/cmd/drain`, `kubectl/pkg/drain` of Kubernetes 1.37.
 
 use crate::client::STRATEGIC_PATCH;
 use crate::command::{Action, Arguments, Command};
@@ -9,10 +8,10 @@ use crate::cx::{Cx, say};
 use crate::discovery;
 use crate::error::{Error, Outcome, fail};
 use crate::flags::{self, usage};
-use crate::print::{DryRun, Results, dry_run, with_dry_run};
+use crate::print::{DryRun, dry_run, with_dry_run};
 use crate::source::{self, Item};
 use go::pflag::{Flag, Kind};
-use kube_api::object::{flag, list, text};
+use kube_api::object::flag;
 use kube_api::request::Target;
 use kube_api::resources;
 use serde_json::{Value, json};
@@ -53,26 +52,6 @@ pub static DRAIN: Command = Command {
     ],
     arguments: Arguments::Name("nodes"),
     action: Action::Run(|cx| Box::pin(run(cx))),
-    ..Command::EMPTY
-};
-
-#[rustfmt::skip]
-pub static TAINT: Command = Command {
-    path: "taint",
-    about: "Update the taints on one or more nodes",
-    usage: "NODE NAME KEY_1=VAL_1:TAINT_EFFECT_1 ... KEY_N=VAL_N:TAINT_EFFECT_N",
-    flags: &[flags::PRINTING, &[
-        flags::DRY_RUN, flags::FIELD_MANAGER.default("kubectl-taint"), flags::OVERWRITE,
-        flags::SELECTOR, flags::VALIDATE,
-        Flag::new("all", Kind::Bool, "false", "Select all nodes."),
-    ]],
-    examples: &[
-        ("Stop scheduling Pods that don't tolerate the taint", "taint node node01 key=value:NoSchedule"),
-        ("Also evict the ones that are already running", "taint node node01 broken=yes:NoExecute"),
-        ("Remove a taint", "taint node node01 key=value:NoSchedule-"),
-    ],
-    arguments: Arguments::Objects(&["node"]),
-    action: Action::Run(|cx| Box::pin(taint(cx))),
     ..Command::EMPTY
 };
 
@@ -160,18 +139,23 @@ async fn nodes(cx: &Cx) -> Outcome<Vec<Item>> {
             "error: cannot specify both a node name and a --selector option",
         );
     }
+    if kube_api::selector::LabelSelector::parse(cx.text("pod-selector")).is_err() {
+        return fail("--pod-selector=<pod_selector> must be a valid label selector");
+    }
     discovery::ensure(cx, 4).await?;
     if !selector.is_empty() {
         return source::list(cx, res, true).await;
     }
     let mut found = Vec::new();
     for word in cx.args() {
-        let name = word
-            .strip_prefix("node/")
-            .or_else(|| word.strip_prefix("nodes/"))
-            .unwrap_or(word);
-        let object = cx.client()?.get(&res.path("", name)).await?;
-        found.push(source::fetched(res, object));
+        let item = source::fetch(cx, res, word).await?;
+        if !item.res.is(res) {
+            return fail(format!(
+                "expected resource of type node, got \"{}/{}, Resource={}\"",
+                item.res.group, item.res.version, item.res.plural
+            ));
+        }
+        found.push(item);
     }
     Ok(found)
 }
@@ -201,186 +185,4 @@ async fn cordon(cx: &Cx, node: &Item, on: bool, dry_run: DryRun) -> Outcome {
             })?;
     }
     say(format!("node/{} {word}{}", node.name, suffix(dry_run)))
-}
-
-/// Runs `kubectl taint`.
-///
-/// # Errors
-/// The arguments are invalid or a request fails.
-async fn taint(cx: &Cx) -> Outcome {
-    let is_taint = |word: &String| word.contains(':') || word.contains('=') || word.ends_with('-');
-    let args = cx.args();
-    let from = args
-        .iter()
-        .skip(1)
-        .position(is_taint)
-        .map_or(args.len(), |at| at + 1);
-    let (resources, specs) = args.split_at(from);
-    let Some((kind, names)) = resources.split_first() else {
-        return fail("one or more resources must be specified as <resource> <name>");
-    };
-    if !matches!(kind.as_str(), "node" | "nodes" | "no") {
-        return fail(format!(
-            "invalid resource type {kind}, only node types are supported"
-        ));
-    }
-    let (all, selector) = (cx.bool("all"), cx.text("selector"));
-    if specs.is_empty() {
-        return fail("at least one taint update is required");
-    }
-    let (add, remove) = parse_taints(specs).or_else(|e| usage("taint", e))?;
-    if names.is_empty() && !all && selector.is_empty() {
-        return fail(
-            "at least one resource name must be specified since 'all' parameter is not set",
-        );
-    }
-    let res = &resources::NODES;
-    let results = Results::new(cx)?;
-    let dry_run = dry_run(cx)?;
-    discovery::ensure(cx, 2).await?;
-    let nodes = if all || !selector.is_empty() {
-        source::list(cx, res, true).await?
-    } else {
-        let mut nodes = Vec::new();
-        for name in names {
-            nodes.push(source::fetched(
-                res,
-                cx.client()?.get(&res.path("", name)).await?,
-            ));
-        }
-        nodes
-    };
-    let mut errors = Vec::new();
-    for node in nodes {
-        match taint_one(cx, &node, &add, &remove, dry_run).await {
-            Ok((object, happened)) => results.print(res, &object, happened)?,
-            Err(e) => errors.push(e),
-        }
-    }
-    Error::collect(errors)
-}
-
-/// Taints to set, and (key, effect) to remove; an empty effect means all.
-type Taints = (Vec<Value>, Vec<(String, String)>);
-
-fn parse_taints(specs: &[String]) -> Outcome<Taints> {
-    let (mut add, mut remove) = (Vec::new(), Vec::new());
-    for spec in specs {
-        if let Some(gone) = spec.strip_suffix('-') {
-            let (key, effect) = gone.split_once(':').unwrap_or((gone, ""));
-            let key = key.split('=').next().unwrap_or(key);
-            remove.push((key.to_owned(), effect.to_owned()));
-            continue;
-        }
-        let Some((pair, effect)) = spec.rsplit_once(':') else {
-            return fail(format!(
-                "invalid taint spec: {spec}, name part must consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is '([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]')"
-            ));
-        };
-        let (key, value) = pair.split_once('=').unwrap_or((pair, ""));
-        if key.is_empty() {
-            return fail(format!("invalid taint spec: {spec}"));
-        }
-        if !matches!(effect, "NoSchedule" | "PreferNoSchedule" | "NoExecute") {
-            return fail(format!(
-                "invalid taint effect: {effect}, unsupported taint effect"
-            ));
-        }
-        let same = |other: &Value| other["key"] == *key && other["effect"] == *effect;
-        if add.iter().any(same) {
-            return fail(format!(
-                "duplicated taints with the same key and effect: {{{key} {value} {effect} <nil>}}"
-            ));
-        }
-        let mut taint = json!({"key": key, "effect": effect});
-        if !value.is_empty() {
-            taint["value"] = Value::from(value);
-        }
-        add.push(taint);
-    }
-    Ok((add, remove))
-}
-
-async fn taint_one(
-    cx: &Cx,
-    node: &Item,
-    add: &[Value],
-    remove: &[(String, String)],
-    dry_run: DryRun,
-) -> Outcome<(Value, &'static str)> {
-    let before = list(&node.object, "spec.taints").to_vec();
-    let same = |a: &Value, b: &Value| a["key"] == b["key"] && a["effect"] == b["effect"];
-    if !cx.bool("overwrite") {
-        let taken: Vec<String> = add
-            .iter()
-            .filter(|new| before.iter().any(|old| same(new, old)))
-            .map(|new| format!("{}:{}", text(new, "key"), text(new, "effect")))
-            .collect();
-        if !taken.is_empty() {
-            return fail(format!(
-                "node {} already has {} taint(s) with same effect(s) and --overwrite is false",
-                node.name,
-                {
-                    let mut keys: Vec<&str> = taken
-                        .iter()
-                        .map(|t| t.split(':').next().unwrap_or_default())
-                        .collect();
-                    keys.dedup();
-                    keys.join(", ")
-                }
-            ));
-        }
-    }
-    let gone = |taint: &Value| {
-        remove.iter().any(|(key, effect)| {
-            taint["key"] == *key && (effect.is_empty() || taint["effect"] == *effect)
-        })
-    };
-    for (key, effect) in remove {
-        if !before
-            .iter()
-            .any(|t| t["key"] == *key && (effect.is_empty() || t["effect"] == *effect))
-        {
-            return fail(format!(
-                "taint {} not found",
-                go::quote(&if effect.is_empty() {
-                    key.clone()
-                } else {
-                    format!("{key}:{effect}")
-                })
-            ));
-        }
-    }
-    let mut after: Vec<Value> = add.to_vec();
-    after.extend(
-        before
-            .iter()
-            .filter(|old| !gone(old) && !add.iter().any(|new| same(new, old)))
-            .cloned(),
-    );
-    let happened = match (add.is_empty(), remove.is_empty()) {
-        _ if cx.bool("overwrite") => "modified",
-        (true, false) => "untainted",
-        (false, false) => "modified",
-        _ => "tainted",
-    };
-    let taints = if after.is_empty() {
-        Value::Null
-    } else {
-        Value::Array(after)
-    };
-    let mut object = node.object.clone();
-    if dry_run == DryRun::Client {
-        object["spec"]["taints"] = taints;
-        return Ok((object, happened));
-    }
-    let patch = json!({"spec": {"taints": taints}, "metadata": {"resourceVersion": node.object["metadata"]["resourceVersion"]}});
-    let path = with_dry_run(Target::new(node.path()), dry_run)
-        .with("fieldManager", cx.text("field-manager"))
-        .finish();
-    let after = cx
-        .client()?
-        .patch(&path, crate::client::MERGE_PATCH, patch.to_string())
-        .await?;
-    Ok((after, happened))
 }

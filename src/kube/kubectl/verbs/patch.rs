@@ -85,6 +85,9 @@ async fn run(cx: &Cx) -> Outcome {
     let results = Results::new(cx)?;
     let dry_run = dry_run(cx)?;
     let local = cx.bool("local");
+    if local && !cx.args().is_empty() {
+        return fail("cannot specify --local and server resources");
+    }
     let (items, mut errors) = source::resolve(
         cx,
         cx.args(),

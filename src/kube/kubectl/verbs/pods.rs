@@ -3,7 +3,7 @@
 use crate::cx::Cx;
 use crate::discovery;
 use crate::error::{Outcome, fail};
-use crate::mapping;
+use crate::source::{self, Item};
 use kube_api::object::{condition_true, list, text};
 use kube_api::request::Target;
 use kube_api::resources;
@@ -56,15 +56,12 @@ pub async fn by_selector(cx: &Cx, selector: &str, namespace: &str) -> Outcome<Ve
 pub async fn of(cx: &Cx, word: &str, every: bool) -> Outcome<Vec<Value>> {
     let namespace = cx.namespace()?;
     discovery::ensure(cx, 4).await?;
-    let Some((kind, name)) = word.split_once('/') else {
-        return Ok(vec![
-            cx.client()?
-                .get(&resources::PODS.path(&namespace, word))
-                .await?,
-        ]);
-    };
-    let res = mapping::by_name(cx, kind).await?;
-    let object = cx.client()?.get(&res.path(&namespace, name)).await?;
+    if word.is_empty() {
+        return fail(source::NOTHING_NAMED);
+    }
+    let Item {
+        res, name, object, ..
+    } = source::fetch(cx, &resources::PODS, word).await?;
     let selector = match res.kind.as_str() {
         "Pod" => return Ok(vec![object]),
         "Service" => {

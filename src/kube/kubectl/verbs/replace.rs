@@ -11,7 +11,7 @@ use crate::error::{Error, Outcome, fail};
 use crate::flags;
 use crate::print::{DryRun, Results, dry_run};
 use crate::record::record;
-use crate::source::{self, Item};
+use crate::source::Item;
 use go::pflag::{Flag, Kind};
 use serde_json::Value;
 use std::time::Duration;
@@ -59,14 +59,14 @@ async fn run(cx: &Cx) -> Outcome {
     if !force && cx.flags.duration("timeout") != Some(Duration::ZERO) {
         return fail("--timeout must have --force specified");
     }
-    let items = source::from_files(cx).await?;
-    if items.is_empty() {
-        return fail("no objects passed to replace");
-    }
+    let (items, mut errors) = crate::source::manifest::read(cx).await?;
     if force {
+        Error::collect(errors)?;
+        if items.is_empty() {
+            return fail("no objects passed to replace");
+        }
         return by_force(cx, &items, &results, grace).await;
     }
-    let mut errors = Vec::new();
     for item in &items {
         match one(cx, item, dry_run).await {
             Ok(object) => results.print(&item.res, &object, "replaced")?,
@@ -91,22 +91,27 @@ async fn one(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<Value> {
     if !cx.text("subresource").is_empty() {
         path = format!("{path}/{}", cx.text("subresource"));
     }
+    // Some kinds refuse an unconditional update.
+    if kube_api::object::resource_version(&object).is_empty()
+        && let Ok(live) = cx.client()?.get(&path).await
+    {
+        kube_api::object::copy(&live, &mut object, "metadata.resourceVersion");
+    }
     let path = creation_target(cx, path, dry_run).finish();
     cx.client()?.put(&path, &object).await
 }
 
 async fn by_force(cx: &Cx, items: &[Item], results: &Results<'_>, grace: i64) -> Outcome {
     let options = Options {
-        grace,
+        // Here, --force doesn't mean immediate deletion.
+        grace: if grace == 0 { 1 } else { grace },
         cascade: cascade(cx)?,
         dry_run: DryRun::None,
     };
     for item in items {
         match delete_one(cx, item, &options).await {
             Ok(uid) => {
-                if cx.text("output").is_empty() {
-                    super::delete::announce(cx, item, &options)?;
-                }
+                super::delete::announce(cx, item, &options)?;
                 let limit = cx.flags.duration("timeout").filter(|l| !l.is_zero());
                 until::gone(cx, item, &uid, limit.unwrap_or(Duration::from_secs(300))).await?;
             }
@@ -116,12 +121,12 @@ async fn by_force(cx: &Cx, items: &[Item], results: &Results<'_>, grace: i64) ->
     }
     for item in items {
         let mut object = item.object.clone();
-        if let Some(metadata) = object["metadata"].as_object_mut() {
-            metadata.remove("resourceVersion");
-            metadata.remove("uid");
+        if cx.bool("save-config") {
+            save_config(&mut object);
         }
+        record(cx, &mut object);
         let path = creation_target(cx, item.collection(), DryRun::None).finish();
-        let created = cx.client()?.post(&path, &object).await?;
+        let created = cx.client()?.create(&path, object).await?;
         results.print(&item.res, &created, "replaced")?;
     }
     Ok(())

@@ -96,15 +96,18 @@ pub static RUN: Command = Command {
 };
 
 /// `a=b,c=d` as a map.
-fn pairs(text: &str, what: &str) -> Outcome<Value> {
+fn pairs(text: &str) -> Outcome<Value> {
     let mut map = Map::new();
     for pair in text.split(',').filter(|p| !p.is_empty()) {
         let Some((key, value)) = pair
             .split_once('=')
             .filter(|(_, value)| !value.contains('='))
         else {
-            return fail(format!("unexpected {what} spec: {pair}"));
+            return fail(format!("unexpected label spec: {pair}"));
         };
+        if key.is_empty() {
+            return fail("unexpected empty label key");
+        }
         map.insert(key.to_owned(), Value::from(value));
     }
     Ok(Value::Object(map))
@@ -116,7 +119,7 @@ fn overridden(cx: &Cx, res: &Res, object: Value) -> Outcome<Value> {
     if text.is_empty() {
         return Ok(object);
     }
-    let patch = go::yaml::parse_one(text)?;
+    let patch = serde_json::from_str(text).or_else(|_| fail("Invalid JSON Patch"))?;
     let bad = |e: kube_api::patch::PatchError| Error::Message(e.to_string());
     match cx.text("override-type") {
         "merge" => Ok(kube_api::patch::merge_patch(&object, &patch)),
@@ -159,7 +162,10 @@ fn pod(cx: &Cx, name: &str, words: &[String], restart: &str) -> Outcome<Value> {
     }
     let mut env = Vec::new();
     for pair in cx.flags.list("env") {
-        let Some((key, value)) = pair.split_once('=').filter(|(k, _)| !k.is_empty()) else {
+        let Some((key, value)) = pair
+            .split_once('=')
+            .filter(|(key, _)| super::check_variable(key).is_ok())
+        else {
             return fail(format!("invalid env: {pair}"));
         };
         env.push(match value {
@@ -200,7 +206,7 @@ fn pod(cx: &Cx, name: &str, words: &[String], restart: &str) -> Outcome<Value> {
     }
     let labels = match cx.text("labels") {
         "" => json!({"run": name}),
-        text => pairs(text, "label")?,
+        text => pairs(text)?,
     };
     let mut object = json!({
         "apiVersion": "v1", "kind": "Pod",
@@ -304,28 +310,13 @@ fn exposed(item: &Item) -> Outcome<Exposed> {
     let object = &item.object;
     let spec = &object["spec"];
     let (selector, template) = match item.res.kind.as_str() {
-        "Pod" => {
-            let labels = object["metadata"]["labels"].clone();
-            if labels.as_object().is_none_or(Map::is_empty) {
-                return fail(
-                    "couldn't retrieve selectors via --selector flag or introspection: the pod has no labels and cannot be exposed",
-                );
-            }
-            (labels, spec)
-        }
+        "Pod" => (object["metadata"]["labels"].clone(), spec),
         "Service" => (spec["selector"].clone(), spec),
         "ReplicationController" => (spec["selector"].clone(), &spec["template"]["spec"]),
-        "Deployment" | "ReplicaSet" => {
-            if !list(spec, "selector.matchExpressions").is_empty() {
-                return fail(
-                    "couldn't retrieve selectors via --selector flag or introspection: couldn't convert expressions - \"matchExpressions\" to map-based selector format",
-                );
-            }
-            (
-                spec["selector"]["matchLabels"].clone(),
-                &spec["template"]["spec"],
-            )
-        }
+        "Deployment" | "ReplicaSet" => (
+            spec["selector"]["matchLabels"].clone(),
+            &spec["template"]["spec"],
+        ),
         kind => {
             let group = if item.res.group.is_empty() {
                 String::new()
@@ -382,11 +373,25 @@ async fn expose(cx: &Cx) -> Outcome {
     Ok(())
 }
 
+fn usable_selector(item: &Item, selector: Value) -> Outcome<Value> {
+    let why = match item.res.kind.as_str() {
+        _ if !list(&item.object, "spec.selector.matchExpressions").is_empty() => {
+            "couldn't convert expressions - \"matchExpressions\" to map-based selector format"
+        }
+        "Pod" if selector.is_null() => "the pod has no labels and cannot be exposed",
+        "Service" if selector.is_null() => "the service has no pod selector set",
+        _ => return Ok(selector),
+    };
+    fail(format!(
+        "couldn't retrieve selectors via --selector flag or introspection: {why}"
+    ))
+}
+
 fn service_for(cx: &Cx, item: &Item) -> Outcome<Value> {
     let from = exposed(item)?;
     let selector = match cx.text("selector") {
-        "" => from.selector,
-        text => pairs(text, "selector")?,
+        "" => usable_selector(item, from.selector)?,
+        text => pairs(text)?,
     };
     let name = match cx.text("name") {
         "" => item.name.chars().take(63).collect(),
@@ -402,9 +407,7 @@ fn service_for(cx: &Cx, item: &Item) -> Outcome<Value> {
     };
     let headless = cx.text("cluster-ip") == "None";
     if wanted.is_empty() && !headless {
-        return fail(
-            "couldn't find port via --port flag or introspection\nSee 'kubectl expose -h' for help and examples",
-        );
+        return fail("couldn't find port via --port flag or introspection");
     }
     let several = wanted.len() > 1;
     let ports: Vec<Value> = wanted
@@ -443,7 +446,7 @@ fn service_for(cx: &Cx, item: &Item) -> Outcome<Value> {
     }
     let labels = match cx.text("labels") {
         "" => item.object["metadata"]["labels"].clone(),
-        text => pairs(text, "label")?,
+        text => pairs(text)?,
     };
     if labels.as_object().is_some_and(|l| !l.is_empty()) {
         service["metadata"]["labels"] = labels;
@@ -454,7 +457,8 @@ fn service_for(cx: &Cx, item: &Item) -> Outcome<Value> {
         ("load-balancer-ip", "loadBalancerIP"),
         ("session-affinity", "sessionAffinity"),
     ] {
-        if !cx.text(flag).is_empty() {
+        let applies = flag != "load-balancer-ip" || cx.text("type") == "LoadBalancer";
+        if applies && !cx.text(flag).is_empty() {
             service["spec"][field] = Value::from(cx.text(flag));
         }
     }

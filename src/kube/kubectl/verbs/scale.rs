@@ -79,7 +79,7 @@ async fn one(cx: &Cx, item: &Item, replicas: i64, dry_run: DryRun) -> Outcome<Va
     }
     let current = cx.flags.int("current-replicas");
     let version = cx.text("resource-version");
-    if current >= 0 || !version.is_empty() {
+    if dry_run != DryRun::Client {
         let live = item.object["spec"]["replicas"].as_i64().unwrap_or(1);
         if current >= 0 && current != live {
             return fail(format!("Expected replicas to be {current}, was {live}"));

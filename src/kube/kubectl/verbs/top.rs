@@ -81,7 +81,10 @@ async fn top(cx: &Cx) -> Outcome {
         return fail("--sort-by accepts only cpu or memory");
     }
     if !cx.args().is_empty() && !cx.text("selector").is_empty() {
-        return fail("only one of NAME or selector can be provided");
+        let dashes = if cx.command == "top node" { "--" } else { "" };
+        return fail(format!(
+            "only one of NAME or {dashes}selector can be provided"
+        ));
     }
     let groups = cx.client()?.get("/apis").await?;
     let served = list(&groups, "groups")

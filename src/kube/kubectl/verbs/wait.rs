@@ -73,6 +73,9 @@ impl Condition {
                     None => (spec, None),
                 },
             };
+            if path.is_empty() {
+                return fail("jsonpath expression cannot be empty");
+            }
             if value == Some("") {
                 return fail(
                     "jsonpath wait has to have a value after equal sign, like --for=jsonpath='{.status.readyReplicas}'=3",
@@ -121,16 +124,7 @@ impl Condition {
                         }
                         Ok(kube_api::jsonpath::to_text(one).trim() == wanted.trim())
                     }
-                    (many, Some(_)) => fail(
-                        format!(
-                            "given jsonpath expression matches more than one value: {}",
-                            many.len()
-                        )
-                        .split(": ")
-                        .next()
-                        .unwrap_or_default()
-                        .to_owned(),
-                    ),
+                    _ => fail("given jsonpath expression matches more than one value"),
                 }
             }
         }
@@ -236,7 +230,7 @@ async fn one(
         return results.print(&item.res, &object, "condition met");
     }
     if once {
-        let object = cx.client()?.get(&item.path()).await?;
+        let object = item.get(cx).await?;
         if condition.met(&object)? {
             return results.print(&item.res, &object, "condition met");
         }
@@ -263,7 +257,9 @@ async fn one(
     match waiting.await {
         Ok(()) => results.print(&item.res, &seen, "condition met"),
         // The observer's two sentinels: the object was deleted, or never existed.
-        Err(Error::Message(m)) if m.is_empty() || m == "\0" => Err(not_found(item)),
+        Err(Error::Message(m)) if m.is_empty() || m == "\0" => {
+            Err(source::blame_namespace(cx, &item.namespace, not_found(item)).await)
+        }
         Err(Error::Message(m)) if m.starts_with("timed out") => {
             fail(format!("{m} on {}/{}", item.res.plural, item.name))
         }

@@ -12,7 +12,13 @@ use serde_json::{Value, json};
 /// Prints the current objects, then every change.
 pub(super) async fn run(cx: &Cx, format: &Format, queries: &[Query]) -> Outcome {
     let [query] = queries else {
-        return fail("you may only specify a single resource type");
+        return fail(
+            if queries.windows(2).all(|pair| pair[0].res == pair[1].res) {
+                "you may only watch a single resource or type of resource at a time"
+            } else {
+                "you may only specify a single resource type"
+            },
+        );
     };
     let mut printer = Printer {
         cx,

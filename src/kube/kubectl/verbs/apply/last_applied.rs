@@ -6,13 +6,13 @@ use crate::command::{Action, Arguments, Command};
 use crate::cx::{Cx, put, say};
 use crate::error::{Error, Outcome, fail};
 use crate::flags::{self, usage};
-use crate::mapping;
+
 use crate::print::{DryRun, Results, dry_run, with_dry_run};
 use crate::source::{self, Item, Wanted};
 use crate::verbs::LAST_APPLIED;
-use crate::verbs::edit::{chosen, open_editor, uncommented};
+use crate::verbs::edit::{chosen, session};
 use go::pflag::{Flag, Kind};
-use kube_api::object::{annotation, list};
+use kube_api::object::annotation;
 use kube_api::request::Target;
 use serde_json::{Value, json};
 
@@ -120,7 +120,7 @@ async fn view(cx: &Cx) -> Outcome {
 
 /// Patches only the annotation and returns the updated object.
 async fn annotate(cx: &Cx, item: &Item, value: &Value, dry_run: DryRun) -> Outcome<Value> {
-    let patch = json!({"metadata": {"annotations": {LAST_APPLIED: go::json::compact(value)}}});
+    let patch = annotation_patch(value);
     let manager = if cx.flags.has("field-manager") {
         cx.text("field-manager")
     } else {
@@ -179,86 +179,22 @@ async fn set(cx: &Cx) -> Outcome {
 /// # Errors
 /// The arguments are invalid, a request fails, or the editor fails.
 async fn edit(cx: &Cx) -> Outcome {
-    let results = Results::new(cx)?;
-    let mut old: Vec<Value> = chosen(cx)
-        .await?
-        .iter()
-        .filter_map(|item| applied(&item.object))
-        .collect();
-    let shown = match old.len() {
-        0 => {
-            return fail(
-                "no last-applied-configuration annotation found on resources, to create the annotation, use command `kubectl apply set-last-applied --create-annotation`",
-            );
-        }
-        1 => old.remove(0),
-        _ => json!({"apiVersion": "v1", "items": old, "kind": "List", "metadata": {}}),
-    };
-    let as_json = cx.text("output") == "json";
-    let (head, mut body) = if as_json {
-        ("", go::json::pretty(&shown))
-    } else {
-        (HEAD, go::yaml::to_string(&shown))
-    };
-    let mut problem = String::new();
-    let (edited, path) = loop {
-        let (text, path) = open_editor(&format!("{head}{problem}{body}"), as_json)?;
-        let text = uncommented(&text);
-        if !problem.is_empty() && text == body {
-            eprintln!(
-                "A copy of your changes has been stored to \"{}\"",
-                path.display()
-            );
-            return fail("Edit cancelled, no valid changes were saved.");
-        }
-        let why = match go::yaml::parse_one(&text) {
-            Ok(edited) => break (edited, path),
-            Err(e) => e.to_string().replace('\n', "\n# "),
-        };
-        problem = format!("# The edited file had a syntax error: {why}\n#\n");
-        body = text;
-        // What was typed is in the next file.
-        let _ = std::fs::remove_file(&path);
-    };
-    if edited == shown || edited.is_null() {
-        let _ = std::fs::remove_file(&path);
-        eprintln!(
-            "Edit cancelled, {}",
-            if edited.is_null() {
-                "saved file was empty."
-            } else {
-                "no changes made."
-            }
-        );
-        return Ok(());
+    let mut items = chosen(cx).await?;
+    for item in &mut items {
+        item.object = applied(&item.object).unwrap_or_default();
     }
-    let done = save(cx, &shown, &edited, &results).await;
-    if done.is_ok() {
-        let _ = std::fs::remove_file(&path);
-    } else {
-        eprintln!(
-            "A copy of your changes has been stored to \"{}\"",
-            path.display()
+    items.retain(|item| item.object.is_object());
+    if items.is_empty() {
+        return fail(
+            "no last-applied-configuration annotation found on resources, to create the annotation, use command `kubectl apply set-last-applied --create-annotation`",
         );
     }
-    done
+    session(cx, &items, HEAD, |_, edited| {
+        (annotation_patch(edited), MERGE_PATCH)
+    })
+    .await
 }
 
-async fn save(cx: &Cx, shown: &Value, edited: &Value, results: &Results<'_>) -> Outcome {
-    let each = |whole: &Value| match whole["kind"] == "List" {
-        true => list(whole, "items").to_vec(),
-        false => vec![whole.clone()],
-    };
-    let before = each(shown);
-    for object in each(edited) {
-        let res = mapping::by_kind(cx, &object, "edited-file").await?;
-        if before.contains(&object) {
-            results.print(&res, &object, "skipped")?;
-            continue;
-        }
-        let item = source::settle(cx, &res, object.clone(), "edited-file")?;
-        annotate(cx, &item, &object, DryRun::None).await?;
-        results.print(&res, &object, "edited")?;
-    }
-    Ok(())
+fn annotation_patch(value: &Value) -> Value {
+    json!({"metadata": {"annotations": {LAST_APPLIED: go::json::compact(value)}}})
 }

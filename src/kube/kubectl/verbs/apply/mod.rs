@@ -5,8 +5,8 @@
 mod last_applied;
 pub mod prune;
 
-use super::LAST_APPLIED;
 use super::create::{creation_target, save_config};
+use super::{LAST_APPLIED, delete};
 use crate::client::{APPLY_PATCH, MERGE_PATCH, STRATEGIC_PATCH};
 use crate::command::{Action, Command};
 use crate::cx::Cx;
@@ -75,11 +75,10 @@ async fn run(cx: &Cx) -> Outcome {
         false => Vec::new(),
     };
     check(cx, dry_run)?;
-    let mut items = source::from_files(cx).await?;
-    if items.is_empty() {
+    let (mut items, mut errors) = source::manifest::read(cx).await?;
+    if items.is_empty() && errors.is_empty() {
         return fail("no objects passed to apply");
     }
-    let mut errors = Vec::new();
     let mut applied = Vec::new();
     for item in &mut items {
         record(cx, &mut item.object);
@@ -141,6 +140,7 @@ fn check(cx: &Cx, dry_run: DryRun) -> Outcome {
 }
 
 async fn server_side(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<(Value, &'static str)> {
+    source::check_name(&item.name)?;
     let path = match cx.text("subresource") {
         "" => item.path(),
         subresource => format!("{}/{subresource}", item.path()),
@@ -192,7 +192,7 @@ pub async fn preview(cx: &Cx, item: &Item, live: &Value) -> Outcome<Value> {
     }
     if live.is_null() {
         return client
-            .post(&target(item.collection()).finish(), &item.object)
+            .create(&target(item.collection()).finish(), item.object.clone())
             .await;
     }
     let mut modified = item.object.clone();
@@ -221,35 +221,37 @@ fn three_way(item: &Item, modified: &Value, current: &Value) -> (Value, &'static
 async fn client_side(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<(Value, &'static str)> {
     let mut modified = item.object.clone();
     save_config(&mut modified);
-    let generate = item.name.is_empty();
-    if generate {
-        let prefix = text(&item.object, "metadata.generateName");
-        return fail(if prefix.is_empty() {
-            "resource name may not be empty".to_owned()
-        } else {
-            format!("from {prefix}: cannot use generate name with apply")
-        });
+    let prefix = text(&item.object, "metadata.generateName");
+    if item.name.is_empty() && !prefix.is_empty() {
+        return fail(format!(
+            "from {prefix}: cannot use generate name with apply"
+        ));
     }
-    for _ in 0..MOST_TRIES {
-        let current = match cx.client()?.get(&item.path()).await {
-            Ok(current) => current,
-            Err(e) if e.is_not_found() => return create(cx, item, modified, dry_run).await,
-            Err(e) => {
-                return Err(explain_get(item, e));
-            }
-        };
+    source::check_name(&item.name).map_err(|e| explain_get(item, e))?;
+    let mut current = match cx.client()?.get(&item.path()).await {
+        Ok(current) => current,
+        Err(e) if e.is_not_found() => return create(cx, item, modified, dry_run).await,
+        Err(e) => return Err(explain_get(item, e)),
+    };
+    if annotation(&current, LAST_APPLIED).is_empty() {
+        eprintln!(
+            "Warning: resource {}/{} is missing the {LAST_APPLIED} annotation which is required by kubectl apply. kubectl apply should only be used on resources created declaratively by either kubectl create --save-config or kubectl apply. The missing annotation will be patched automatically.",
+            item.res.plural, item.name
+        );
+    }
+    let mut tries = 0;
+    loop {
+        tries += 1;
         match patch_existing(cx, item, &modified, &current, dry_run).await {
-            Err(e) if e.is_conflict() => continue,
+            Err(e) if e.is_conflict() && tries < MOST_TRIES => {
+                current = cx.client()?.get(&item.path()).await?
+            }
             Err(e) if (e.is_conflict() || e.reason() == "Invalid") && cx.bool("force") => {
-                return replace_by_force(cx, item, modified, dry_run).await;
+                return replace_by_force(cx, item, modified, current).await;
             }
             done => return done,
         }
     }
-    fail(format!(
-        "the object {} keeps changing; try again",
-        item.display()
-    ))
 }
 
 fn explain_get(item: &Item, e: Error) -> Error {
@@ -304,7 +306,7 @@ async fn create(
         return Ok((modified, "created"));
     }
     let target = target(cx, item.collection(), dry_run);
-    let created = cx.client()?.post(&target.finish(), &modified).await;
+    let created = cx.client()?.create(&target.finish(), modified).await;
     let created = created.map_err(|e| e.with_source("creating", &item.source))?;
     Ok((created, "created"))
 }
@@ -316,13 +318,6 @@ async fn patch_existing(
     current: &Value,
     dry_run: DryRun,
 ) -> Outcome<(Value, &'static str)> {
-    let last = annotation(current, LAST_APPLIED);
-    if last.is_empty() {
-        eprintln!(
-            "Warning: resource {}/{} is missing the {LAST_APPLIED} annotation which is required by kubectl apply. kubectl apply should only be used on resources created declaratively by either kubectl create --save-config or kubectl apply. The missing annotation will be patched automatically.",
-            item.res.plural, item.name
-        );
-    }
     let (patch, media_type) = three_way(item, modified, current);
     if patch == json!({}) {
         return Ok((current.clone(), "unchanged"));
@@ -340,26 +335,32 @@ async fn patch_existing(
         .client()?
         .patch(&path, media_type, go::json::compact(&patch))
         .await
-        .map_err(|e| {
-            if e.is_conflict() {
-                e
-            } else {
-                explain_patch(item, &patch, e)
-            }
-        })?;
+        .map_err(|e| explain_patch(item, &patch, e))?;
     Ok((after, "configured"))
 }
 
-/// `--force`: what cannot be patched is deleted and recreated.
+/// `--force`: deletes and recreates an object. If the new one is refused, restores the original.
 async fn replace_by_force(
     cx: &Cx,
     item: &Item,
     modified: Value,
-    dry_run: DryRun,
+    original: Value,
 ) -> Outcome<(Value, &'static str)> {
-    let options = json!({"kind": "DeleteOptions", "apiVersion": "v1", "gracePeriodSeconds": 0, "propagationPolicy": "Background"});
-    cx.client()?.delete(&item.path(), &options).await?;
-    super::until::gone(cx, item, "", std::time::Duration::from_secs(300)).await?;
-    let (object, _) = create(cx, item, modified, dry_run).await?;
-    Ok((object, "configured"))
+    let options = delete::Options {
+        grace: cx.flags.int("grace-period"),
+        cascade: delete::cascade(cx)?,
+        dry_run: DryRun::None,
+    };
+    let uid = delete::delete_one(cx, item, &options).await?;
+    super::until::gone(cx, item, &uid, std::time::Duration::from_secs(300)).await?;
+    match create(cx, item, modified, DryRun::None).await {
+        Ok((object, _)) => Ok((object, "configured")),
+        Err(refused) => Err(match create(cx, item, original, DryRun::None).await {
+            Ok(_) => refused,
+            Err(lost) => Error::Many(vec![
+                refused,
+                lost.behind("failed to restore the original object:"),
+            ]),
+        }),
+    }
 }

@@ -187,6 +187,9 @@ fn cluster(cx: &Cx, config: &Kubeconfig) -> Outcome {
     let [name] = cx.args() else {
         return unexpected(cx, "Unexpected");
     };
+    if name.is_empty() {
+        return fail("you must specify a non-empty cluster name");
+    }
     let skip = cx.bool("insecure-skip-tls-verify");
     if skip && !cx.text("certificate-authority").is_empty() {
         return fail(
@@ -217,6 +220,9 @@ fn user(cx: &Cx, config: &Kubeconfig) -> Outcome {
     let [name] = cx.args() else {
         return unexpected(cx, "unexpected");
     };
+    if name.is_empty() {
+        return fail("you must specify a non-empty user name");
+    }
     let given = |field: &str| !cx.text(field).is_empty();
     let basic = given("username") || given("password");
     if given("token") && basic {

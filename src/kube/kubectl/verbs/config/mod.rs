@@ -140,6 +140,9 @@ fn view(cx: &Cx, config: &Kubeconfig) -> Outcome {
             format!("unexpected arguments: [{}]", cx.args().join(" ")),
         );
     }
+    if !cx.bool("merge") && cx.text("kubeconfig").is_empty() {
+        return fail("if merge==false a precise file must be specified");
+    }
     let mut shown = config.merged.clone();
     if cx.bool("minify") {
         shown = kubeconfig::minified(&shown, cx.text("context")).map_err(|e| match e {

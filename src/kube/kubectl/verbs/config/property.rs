@@ -5,7 +5,7 @@ use crate::command::{Action, Command};
 use crate::cx::{Cx, say};
 use crate::error::{Error, Outcome, fail};
 use crate::files::Kubeconfig;
-use crate::flags;
+
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use go::pflag::{Flag, Kind};
@@ -19,7 +19,7 @@ pub static SET: Command = Command {
     about: "Set an individual value in a kubeconfig file",
     usage: "PROPERTY_NAME PROPERTY_VALUE",
     flags: &[&[
-        Flag::new("set-raw-bytes", Kind::Bool, "false", flags::NO_EFFECT),
+        Flag::new("set-raw-bytes", Kind::Bool, "false", "Treat the value of a -data field as plain text instead of base64."),
     ]],
     action: Action::Local(|cx| set(cx, &super::load(cx)?)),
     ..Command::EMPTY

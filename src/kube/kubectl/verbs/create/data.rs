@@ -164,7 +164,7 @@ fn gather(cx: &Cx) -> Outcome<Entries> {
                 "invalid literal source {literal}, expected key=value"
             ));
         };
-        entries.push((key.to_owned(), unquoted(value).as_bytes().to_vec()));
+        entries.push((key.to_owned(), value.as_bytes().to_vec()));
     }
     for file in env {
         let text = String::from_utf8_lossy(&read(file)?).into_owned();
@@ -174,12 +174,7 @@ fn gather(cx: &Cx) -> Outcome<Entries> {
                 continue;
             }
             let key = line.split_once('=').map_or(line, |(key, _)| key);
-            if !key_good(key) || key.starts_with(|c: char| c.is_ascii_digit()) {
-                return fail(format!(
-                    "{} is not a valid key name: a valid environment variable name must consist of alphabetic characters, digits, '_', '-', or '.', and must not start with a digit (e.g. 'my.env-name',  or 'MY_ENV.NAME',  or 'MyEnvName1', regex used for validation is '[-._a-zA-Z][-._a-zA-Z0-9]*')",
-                    go::quote(key)
-                ));
-            }
+            crate::verbs::check_variable(key)?;
             match line.split_once('=') {
                 Some((key, value)) => entries.push((key.to_owned(), value.as_bytes().to_vec())),
                 None => {
@@ -198,19 +193,6 @@ fn list_or_empty<'a>(cx: &'a Cx, flag: &str) -> Vec<&'a str> {
     } else {
         Vec::new()
     }
-}
-
-/// `"value"` and `'value'` lose their quotes.
-fn unquoted(value: &str) -> &str {
-    for quote in ['"', '\''] {
-        if let Some(inner) = value
-            .strip_prefix(quote)
-            .and_then(|v| v.strip_suffix(quote))
-        {
-            return inner;
-        }
-    }
-    value
 }
 
 fn from_file(source: &str, entries: &mut Entries) -> Outcome {
@@ -248,25 +230,14 @@ fn from_file(source: &str, entries: &mut Entries) -> Outcome {
     Ok(())
 }
 
-fn key_good(key: &str) -> bool {
-    !key.is_empty()
-        && key.len() <= 253
-        && key != "."
-        && !key.starts_with("..")
-        && key
-            .bytes()
-            .all(|b| b.is_ascii_alphanumeric() || matches!(b, b'-' | b'_' | b'.'))
-}
-
-const KEY_RULE: &str = "a valid config key must consist of alphanumeric characters, '-', '_' or '.' (e.g. 'key.name',  or 'KEY_NAME',  or 'key-name', regex used for validation is '[-._a-zA-Z0-9]+')";
-
 async fn configmap(cx: &Cx) -> Outcome {
     let name = one_name(cx)?;
     let (mut data, mut binary) = (Map::new(), Map::new());
     for (key, content) in gather(cx)? {
-        if !key_good(&key) {
+        let problems = kube_api::names::config_key(&key).join(",");
+        if !problems.is_empty() {
             return fail(format!(
-                "{} is not a valid key name for a ConfigMap: {KEY_RULE}",
+                "{} is not a valid key name for a ConfigMap: {problems}",
                 go::quote(&key)
             ));
         }
@@ -320,9 +291,10 @@ async fn finish(cx: &Cx, mut object: Value, failure: &str) -> Outcome {
 fn encode(entries: Entries) -> Outcome<Map<String, Value>> {
     let mut data = Map::new();
     for (key, content) in entries {
-        if !key_good(&key) {
+        let problems = kube_api::names::config_key(&key).join(",");
+        if !problems.is_empty() {
             return fail(format!(
-                "{} is not valid key name for a Secret {KEY_RULE}",
+                "{} is not valid key name for a Secret {problems}",
                 go::quote(&key)
             ));
         }
@@ -391,6 +363,11 @@ async fn registry(cx: &Cx) -> Outcome {
         let mut entries = Entries::new();
         for source in cx.flags.list("from-file") {
             from_file(source, &mut entries)?;
+        }
+        if let [(key, _)] = &mut entries[..]
+            && !cx.flags.list("from-file").concat().contains('=')
+        {
+            ".dockerconfigjson".clone_into(key);
         }
         object["data"] = Value::Object(encode(entries)?);
         return finish(cx, object, "failed to create secret").await;

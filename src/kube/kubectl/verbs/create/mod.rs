@@ -18,7 +18,8 @@ use crate::error::{Error, Outcome, fail};
 use crate::flags::{self, usage};
 use crate::print::{DryRun, Results, dry_run, with_dry_run};
 use crate::record::record;
-use crate::source::{self, Item};
+use crate::source::Item;
+use crate::source::manifest;
 use go::pflag::{Flag, Kind};
 use http::Method;
 use kube_api::request::Target;
@@ -143,6 +144,8 @@ pub fn creation_target(cx: &Cx, collection: String, dry_run: DryRun) -> Target {
     let validation = match cx.text("validate") {
         "ignore" | "false" => "Ignore",
         "warn" => "Warn",
+        // Commands without the flag send typed objects, which lose unknown fields.
+        "" if matches!(cx.command, "run" | "expose") => "Ignore",
         _ => "Strict",
     };
     with_dry_run(Target::new(collection), dry_run)
@@ -153,6 +156,7 @@ pub fn creation_target(cx: &Cx, collection: String, dry_run: DryRun) -> Target {
 /// Creates a generated object (or does a dry run) and prints the result. `failure` prefixes the
 /// server's error, for generators that wrap it.
 async fn finish(cx: &Cx, mut object: Value, failure: &str) -> Outcome {
+    manifest::validates(cx)?;
     let results = Results::new(cx)?;
     let dry_run = dry_run(cx)?;
     let (version, kind) = (
@@ -238,7 +242,7 @@ async fn files(cx: &Cx) -> Outcome {
     if !cx.text("raw").is_empty() {
         return raw(cx, Method::POST).await;
     }
-    if !cx.flags.has_files() && !cx.flags.given("kustomize") {
+    if cx.args().is_empty() && !cx.flags.has_files() && !cx.flags.given("kustomize") {
         return fail("must specify one of -f and -k");
     }
     if !cx.args().is_empty() {
@@ -252,11 +256,10 @@ async fn files(cx: &Cx) -> Outcome {
     }
     let results = Results::new(cx)?;
     let dry_run = dry_run(cx)?;
-    let items = source::from_files(cx).await?;
-    if items.is_empty() {
+    let (items, mut errors) = manifest::read(cx).await?;
+    if items.is_empty() && errors.is_empty() {
         return fail("no objects passed to create");
     }
-    let mut errors = Vec::new();
     for item in items {
         match create_item(cx, &item, dry_run).await {
             Ok(created) => results.print(&item.res, &created, "created")?,
@@ -276,7 +279,7 @@ async fn create_item(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<Value> {
         return Ok(object);
     }
     let path = creation_target(cx, item.collection(), dry_run).finish();
-    cx.client()?.post(&path, &object).await
+    cx.client()?.create(&path, object).await
 }
 
 /// Sends the file to the path in `--raw`.
@@ -290,7 +293,7 @@ pub async fn raw(cx: &Cx, method: Method) -> Outcome {
     let headers = [("content-type", "application/json")];
     let answer = cx
         .client()?
-        .bytes(method, cx.text("raw"), &headers, body)
+        .bytes(method, cx.flags.raw_path()?, &headers, body)
         .await?;
     crate::cx::put_bytes(&answer)
 }
@@ -312,6 +315,9 @@ async fn token(cx: &Cx) -> Outcome {
     let Some(duration) = cx.flags.duration("duration") else {
         return fail("--duration must be greater than or equal to 0");
     };
+    if duration.subsec_nanos() != 0 {
+        return fail("--duration cannot be expressed in units less than seconds");
+    }
     let mut spec = json!({"audiences": cx.flags.list("audience")});
     if cx.flags.list("audience").is_empty() {
         spec["audiences"] = Value::Null;

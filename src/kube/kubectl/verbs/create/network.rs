@@ -6,6 +6,7 @@ use crate::cx::Cx;
 use crate::error::{Outcome, fail};
 use crate::flags;
 use go::pflag::{Flag, Kind};
+use kube_api::object::{list, text};
 use serde_json::{Map, Value, json};
 
 const TCP_FLAG: Flag = Flag::new(
@@ -152,8 +153,9 @@ async fn service(cx: &Cx) -> Outcome {
         object["spec"]["clusterIP"] = Value::from(cluster_ip);
     }
     if kind == "ExternalName" {
-        if cx.text("external-name").is_empty() {
-            return fail("invalid service external name ");
+        let host = cx.text("external-name");
+        if !kube_api::names::dns_subdomain(host).is_empty() {
+            return fail(format!("invalid service external name {host}"));
         }
         object["spec"]["externalName"] = Value::from(cx.text("external-name"));
     }
@@ -169,8 +171,10 @@ fn number(text: &str) -> Outcome<u64> {
 fn port(spec: &str) -> Outcome<Value> {
     let (outer, inner) = spec.split_once(':').unwrap_or((spec, spec));
     let outer = number(outer)?;
-    let inner = match inner.parse::<u16>() {
-        Ok(0) => return fail("must be between 1 and 65535, inclusive"),
+    let inner = match inner.parse::<i64>() {
+        Ok(..=0 | 65536..) if spec.contains(':') => {
+            return fail("must be between 1 and 65535, inclusive");
+        }
         Ok(n) => Value::from(n),
         Err(_) => Value::from(inner),
     };
@@ -259,7 +263,12 @@ fn add_rule(rule: &str, hosts: &mut Vec<(String, Vec<Value>)>, tls: &mut Vec<Val
     let Some((service, port)) = target.split_once(':') else {
         return bad();
     };
-    if service.is_empty() || port.is_empty() {
+    if service.is_empty()
+        || port.is_empty()
+        || !host
+            .chars()
+            .all(|c| c.is_ascii_alphanumeric() || "_*-.".contains(c))
+    {
         return bad();
     }
     let (path, kind) = match path.strip_suffix('*') {
@@ -274,12 +283,34 @@ fn add_rule(rule: &str, hosts: &mut Vec<(String, Vec<Value>)>, tls: &mut Vec<Val
     }
     match options {
         None => {}
-        Some("tls") => tls.push(json!({"hosts": [host]})),
+        Some("tls") => add_tls(tls, host, ""),
         Some(other) => match other.strip_prefix("tls=") {
-            Some("") => tls.push(json!({"hosts": [host]})),
-            Some(secret) => tls.push(json!({"hosts": [host], "secretName": secret})),
+            Some(secret) => add_tls(tls, host, secret),
             None => return bad(),
         },
     }
     Ok(())
+}
+
+/// Lists a host once, together with the other hosts of its Secret. Either name may be empty.
+fn add_tls(tls: &mut Vec<Value>, host: &str, secret: &str) {
+    if tls
+        .iter()
+        .any(|entry| list(entry, "hosts").contains(&json!(host)))
+    {
+        return;
+    }
+    if let Some(entry) = tls
+        .iter_mut()
+        .find(|entry| text(entry, "secretName") == secret)
+    {
+        entry["hosts"] = [list(entry, "hosts"), &[json!(host)]].concat().into();
+        return;
+    }
+    tls.push(match (host, secret) {
+        ("", "") => return,
+        ("", _) => json!({"secretName": secret}),
+        (_, "") => json!({"hosts": [host]}),
+        _ => json!({"hosts": [host], "secretName": secret}),
+    });
 }

@@ -267,8 +267,7 @@ const ROLES: &[(&str, &str)] = &[
 async fn named(cx: &Cx, word: &str) -> Outcome<(String, String)> {
     match mapping::by_name(cx, word).await {
         Ok(res) => Ok((res.group.to_owned(), res.plural.to_owned())),
-        Err(Error::Message(text)) => Err(Error::Verbatim(text)),
-        Err(e) => Err(e),
+        Err(e) => Err(e.unprefixed()),
     }
 }
 
@@ -450,6 +449,18 @@ async fn disruption_budget(cx: &Cx) -> Outcome {
             return fail("min-available and max-unavailable cannot be both specified");
         }
         _ => {}
+    }
+    for flag in ["min-available", "max-unavailable"] {
+        let value = cx.text(flag);
+        if !value.is_empty()
+            && value
+                .strip_suffix('%')
+                .unwrap_or(value)
+                .parse::<u64>()
+                .is_err()
+        {
+            return fail(format!("invalid format specified for {flag}"));
+        }
     }
     let mut object = begin("policy/v1", "PodDisruptionBudget", name);
     object["spec"] = json!({"selector": selector(cx.text("selector"))?});

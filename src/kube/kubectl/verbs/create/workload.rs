@@ -101,12 +101,7 @@ async fn deployment(cx: &Cx) -> Outcome {
             first["ports"] = json!([{"containerPort": cx.flags.int("port")}]);
         }
     }
-    if cx.flags.int("replicas") < 0 {
-        return fail(format!(
-            "replicas must be non-negative, got {}",
-            cx.flags.int("replicas")
-        ));
-    }
+
     let mut object = begin("apps/v1", "Deployment", name);
     let labels = json!({"app": name});
     object["metadata"]["labels"] = labels.clone();
@@ -156,15 +151,18 @@ async fn job(cx: &Cx) -> Outcome {
 }
 
 async fn from_cronjob(cx: &Cx, from: &str, object: &mut Value) -> Outcome {
-    let Some((kind, name)) = from.split_once('/') else {
-        return fail("from must be an existing cronjob");
-    };
-    crate::discovery::ensure(cx, 4).await?;
-    let res = crate::mapping::by_name(cx, kind).await?;
-    let cronjob = cx.client()?.get(&res.path(&cx.namespace()?, name)).await?;
-    if res.kind != "CronJob" {
-        return fail("from must be an existing cronjob");
+    if !from.contains('/') {
+        return fail("resource(s) were provided, but no name was specified");
     }
+    crate::discovery::ensure(cx, 4).await?;
+    let item = crate::source::fetch(cx, &kube_api::resources::CRON_JOBS, from).await?;
+    if item.res.kind != "CronJob" {
+        return fail(format!(
+            "unknown object type *{}.{}",
+            item.res.version, item.res.kind
+        ));
+    }
+    let cronjob = item.object;
     let template = &cronjob["spec"]["jobTemplate"];
     object["metadata"]["annotations"] = json!({"cronjob.kubernetes.io/instantiate": "manual"});
     if let Some(own) = template["metadata"]["annotations"].as_object() {

@@ -123,9 +123,7 @@ async fn selected(cx: &Cx) -> Outcome<(Vec<Item>, Vec<Error>)> {
             Selection::Named(_) if !cx.text("selector").is_empty() => {
                 return fail("name cannot be provided when a selector is specified");
             }
-            Selection::Named(_) if cx.bool("all-namespaces") => {
-                return fail("a resource cannot be retrieved by name across all namespaces");
-            }
+
             Selection::Named(named) => named,
             Selection::Kinds(kinds) => {
                 let (mut items, mut errors) = (Vec::new(), Vec::new());
@@ -141,7 +139,7 @@ async fn selected(cx: &Cx) -> Outcome<(Vec<Item>, Vec<Error>)> {
     };
     let (mut items, mut errors) = (Vec::new(), Vec::new());
     for mut item in named {
-        match cx.client()?.get(&item.path()).await {
+        match item.get(cx).await {
             Ok(object) => {
                 item.object = object;
                 items.push(item);

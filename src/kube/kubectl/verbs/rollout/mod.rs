@@ -121,15 +121,7 @@ async fn targets(cx: &Cx) -> Outcome<(Vec<Item>, Vec<Error>)> {
         by_selector: true,
         fetch: true,
     };
-    if let [kind] = cx.args()
-        && cx.text("selector").is_empty()
-        && !kind.contains('/')
-    {
-        // `rollout restart deployment` means all of them.
-        crate::discovery::ensure(cx, 5).await?;
-        let res = crate::mapping::by_name(cx, kind).await?;
-        return Ok((source::list(cx, &res, false).await?, Vec::new()));
-    }
+
     source::resolve(cx, cx.args(), wanted).await
 }
 
@@ -282,6 +274,10 @@ fn no_revisions(item: &Item, lacks: &str) -> String {
             "older revisions of a {} are not available: kubedrill keeps no ControllerRevisions; apply the older template instead",
             item.res.kind
         ),
+        _ if lacks == "rollbacker" => format!(
+            "no rollbacker has been implemented for {:?}",
+            group_kind(item)
+        ),
         _ => format!(
             "error retrieving {lacks} for \"{}\", no visitor method exists for {{{} {}}}",
             group_kind(item),
@@ -318,7 +314,7 @@ async fn undo_one(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<String> {
         labels.remove("pod-template-hash");
     }
     if dry_run == DryRun::Client {
-        return Ok(history::template(&template));
+        return Ok(history::template(&set["spec"]["template"]));
     }
     if item.object["spec"]["paused"] == true {
         return fail(
@@ -330,7 +326,10 @@ async fn undo_one(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<String> {
             "skipped rollback (current template already matches revision {to})"
         ));
     }
-    let patch = json!([{"op": "replace", "path": "/spec/template", "value": template}]);
+    let patch = json!([
+        {"op": "replace", "path": "/spec/template", "value": template},
+        {"op": "add", "path": "/metadata/annotations", "value": restored_annotations(&item.object, set)},
+    ]);
     let path = crate::print::with_dry_run(Target::new(item.path()), dry_run).finish();
     cx.client()?
         .patch(&path, JSON_PATCH, patch.to_string())
@@ -357,4 +356,24 @@ fn group_kind(item: &Item) -> String {
     } else {
         format!("{}.{}", item.res.kind, item.res.group)
     }
+}
+
+/// A Deployment's annotations after a rollback: the ReplicaSet's, such as the change cause, but
+/// its own bookkeeping.
+fn restored_annotations(deployment: &Value, set: &Value) -> Value {
+    let mut restored = json!({});
+    for (object, keeps_books) in [(deployment, true), (set, false)] {
+        for (key, value) in object["metadata"]["annotations"]
+            .as_object()
+            .into_iter()
+            .flatten()
+        {
+            let is_bookkeeping =
+                key == super::LAST_APPLIED || key.starts_with("deployment.kubernetes.io/");
+            if is_bookkeeping == keeps_books {
+                restored[key] = value.clone();
+            }
+        }
+    }
+    restored
 }

@@ -25,11 +25,11 @@ pub static ENV: Command = Command {
         flags::LOCAL, flags::SELECTOR,
         Flag::new("env", Kind::Array, "", "A variable to set (NAME=value) or remove (NAME-).").short('e'),
         Flag::new("from", Kind::Text, "", "Import the variables from configmap/NAME or secret/NAME."),
-        Flag::new("keys", Kind::List, "", flags::NO_EFFECT),
+        Flag::new("keys", Kind::List, "", "With --from, import only these keys."),
         Flag::new("list", Kind::Bool, "false", "Print the variables without changing them."),
         Flag::new("overwrite", Kind::Bool, "true", "Allow existing variables to be replaced."),
         Flag::new("prefix", Kind::Text, "", "A prefix for the variable names."),
-        Flag::new("resolve", Kind::Bool, "false", flags::NO_EFFECT),
+        Flag::new("resolve", Kind::Bool, "false", "With --list, print the values of references."),
     ]],
     examples: &[
         ("Set a variable in all containers", "set env deployment/web COLOR=green"),
@@ -86,7 +86,7 @@ async fn run(cx: &Cx) -> Outcome {
         failure: "failed to patch env update to pod template:",
     };
     each(cx, resources, words, |item, object| {
-        update(cx, pod_spec(item, object)?, &change)
+        update(cx, item, pod_spec(item, object)?, &change)
             .map_err(|e| Error::Message(format!("{}/{} {e}\n", item.res.plural, item.name)))
     })
     .await
@@ -106,13 +106,7 @@ fn read<'a>(words: impl Iterator<Item = &'a str>) -> Outcome<Change> {
                 .set
                 .extend(pairs.map(|(name, value)| variable(name, value)));
         } else if let Some((name, value)) = word.split_once('=') {
-            let first = |c: char| c.is_ascii_alphabetic() || matches!(c, '-' | '.' | '_');
-            if !name.starts_with(first) || !name.chars().all(|c| first(c) || c.is_ascii_digit()) {
-                return fail(format!(
-                    "{} is not a valid key name: a valid environment variable name must consist of alphabetic characters, digits, '_', '-', or '.', and must not start with a digit (e.g. 'my.env-name',  or 'MY_ENV.NAME',  or 'MyEnvName1', regex used for validation is '[-._a-zA-Z][-._a-zA-Z0-9]*')",
-                    quote(name)
-                ));
-            }
+            crate::verbs::check_variable(name)?;
             change.set.push(variable(name, value));
         } else if let Some(name) = word.strip_suffix('-') {
             change.remove.push(name.to_owned());
@@ -130,7 +124,10 @@ fn read<'a>(words: impl Iterator<Item = &'a str>) -> Outcome<Change> {
 }
 
 fn variable(name: &str, value: &str) -> Value {
-    json!({"name": name, "value": value})
+    match value {
+        "" => json!({"name": name}),
+        _ => json!({"name": name, "value": value}),
+    }
 }
 
 /// References to the keys of the ConfigMap or Secret of `--from`.
@@ -165,8 +162,17 @@ async fn imported(cx: &Cx) -> Outcome<Vec<Value>> {
     Ok(found)
 }
 
-fn update(cx: &Cx, spec: &mut Value, change: &Change) -> Outcome {
-    for container in selected(cx, spec) {
+fn update(cx: &Cx, item: &Item, spec: &mut Value, change: &Change) -> Outcome {
+    let containers = selected(cx, spec);
+    if containers.is_empty() {
+        eprintln!(
+            "Warning: {}/{} does not have any containers matching {}",
+            item.res.kind,
+            item.name,
+            quote(cx.text("containers"))
+        );
+    }
+    for container in containers {
         let mut env = list(container, "env").to_vec();
         for new in &change.set {
             match env.iter_mut().find(|old| old["name"] == new["name"]) {
@@ -196,7 +202,7 @@ async fn print(cx: &Cx, resources: &[String], change: &Change) -> Outcome {
     for item in &items {
         let mut object = item.object.clone();
         let spec = pod_spec(item, &mut object)?;
-        update(cx, spec, change)?;
+        update(cx, item, spec, change)?;
         let containers: Vec<Value> = selected(cx, spec).into_iter().map(|c| c.clone()).collect();
         let mut failed = false;
         for container in &containers {

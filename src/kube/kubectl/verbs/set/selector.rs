@@ -30,7 +30,7 @@ async fn run(cx: &Cx) -> Outcome {
         return fail("one selector is required");
     };
     if resources.is_empty() && !super::from_files(cx)
-        || resources.len() == 1 && !resources[0].contains('/')
+        || resources.len() == 1 && !resources[0].contains('/') && !cx.bool("all")
     {
         return fail("resource(s) were provided, but no name was specified");
     }

@@ -17,7 +17,7 @@ pub static SUBJECT: Command = Command {
     flags: &[flags::PRINTING, flags::FILES, &[
         flags::ALL, flags::DRY_RUN, flags::FIELD_MANAGER.default("kubectl-set"), flags::GROUP,
         flags::LOCAL, flags::SELECTOR, flags::SERVICEACCOUNT,
-        Flag::new("user", Kind::Array, "", "The kubeconfig user to use."),
+        Flag::new("user", Kind::Array, "", "A user to grant the role to. Can be repeated."),
     ]],
     examples: &[
         ("Add a user to a binding", "set subject rolebinding editors --user=jane"),

@@ -1,10 +1,10 @@
 //! `kubectl set image`, `resources`, `serviceaccount`: the containers of Pods and of Pod
 //! templates.
 
-use super::{NO_RESOURCES, Words, each, from_files};
+use super::{Words, each};
 use crate::command::{Action, Arguments, Command};
 use crate::cx::Cx;
-use crate::error::{Outcome, fail};
+use crate::error::{Error, Outcome, fail};
 use crate::flags;
 use crate::source::Item;
 use go::pflag::{Flag, Kind};
@@ -87,19 +87,7 @@ async fn run(cx: &Cx) -> Outcome {
             })
             .await
         }
-        "set image" => {
-            let from = args.iter().position(|word| word.contains('='));
-            let (resources, images) = args.split_at(from.unwrap_or(args.len()));
-            check_images(resources, images, from_files(cx))?;
-            let words = Words {
-                done: "image updated",
-                failure: "failed to patch image update to pod template:",
-            };
-            each(cx, resources, words, |item, object| {
-                set_images(pod_spec(item, object)?, images)
-            })
-            .await
-        }
+        "set image" => image(cx).await,
         _ => {
             if cx.text("limits").is_empty() && cx.text("requests").is_empty() {
                 return fail(
@@ -118,10 +106,31 @@ async fn run(cx: &Cx) -> Outcome {
     }
 }
 
-fn check_images(resources: &[String], images: &[String], from_files: bool) -> Outcome {
-    if resources.is_empty() && !from_files {
-        return fail(NO_RESOURCES);
+async fn image(cx: &Cx) -> Outcome {
+    let args = cx.args();
+    let from = args.iter().position(|word| word.contains('='));
+    let (resources, images) = args.split_at(from.unwrap_or(args.len()));
+    if images.is_empty() {
+        // An image without its container is first taken for the name of an object.
+        Error::collect(super::items(cx, resources).await?.1)?;
     }
+    check_images(images)?;
+    let words = Words {
+        done: "image updated",
+        failure: "failed to patch image update to pod template:",
+    };
+    let unknown = std::cell::RefCell::new(Vec::new());
+    let result = each(cx, resources, words, |item, object| {
+        unknown
+            .borrow_mut()
+            .extend(set_images(pod_spec(item, object)?, images));
+        Ok(())
+    })
+    .await;
+    Error::collect(unknown.take().into_iter().chain(result.err()).collect())
+}
+
+fn check_images(images: &[String]) -> Outcome {
     if images.is_empty() {
         return fail("at least one image update is required");
     }
@@ -152,10 +161,8 @@ pub(super) fn pod_spec<'a>(item: &Item, object: &'a mut Value) -> Outcome<&'a mu
     match found {
         Some(spec) => Ok(spec),
         None => fail(format!(
-            "{} the object is not a pod or does not have a pod template: *{}.{}",
-            item.display(),
-            item.res.version,
-            item.res.kind
+            "{}/{} the object is not a pod or does not have a pod template: *{}.{}",
+            item.res.plural, item.name, item.res.version, item.res.kind
         )),
     }
 }
@@ -170,6 +177,7 @@ pub(super) fn containers(spec: &mut Value) -> Vec<&mut Value> {
         .filter(|(key, _)| matches!(key.as_str(), "containers" | "initContainers"))
         .filter_map(|(_, value)| value.as_array_mut())
         .flatten()
+        .filter(|container| container.is_object())
         .collect()
 }
 
@@ -191,26 +199,23 @@ fn matches(pattern: &str, name: &str) -> bool {
     }
 }
 
-fn set_images(spec: &mut Value, changes: &[String]) -> Outcome {
-    for change in changes {
-        let Some((name, image)) = change.split_once('=') else {
-            return fail(format!("invalid image assignment: {change}"));
-        };
-        let mut found = false;
-        for container in containers(spec) {
-            if name == "*" || container["name"] == *name {
-                container["image"] = Value::from(image);
-                found = true;
-            }
-        }
-        if !found {
-            return fail(format!(
-                "unable to find container named {}",
+/// Sets the images of the containers that exist, and returns an error for each other one.
+fn set_images(spec: &mut Value, changes: &[String]) -> Vec<Error> {
+    let mut errors = Vec::new();
+    for (name, image) in changes.iter().filter_map(|change| change.split_once('=')) {
+        let mut found = containers(spec);
+        found.retain(|container| name == "*" || container["name"] == *name);
+        if found.is_empty() {
+            errors.push(Error::Message(format!(
+                "error: unable to find container named {}",
                 go::quote(name)
-            ));
+            )));
+        }
+        for container in found {
+            container["image"] = Value::from(image);
         }
     }
-    Ok(())
+    errors
 }
 
 fn set_resources(cx: &Cx, spec: &mut Value) -> Outcome {
