@@ -70,7 +70,7 @@ impl Transcript {
     }
 
     /// A copy with `mask` applied to each answer.
-    pub(crate) fn masked(&self, mask: fn(&str) -> String) -> Self {
+    pub fn masked(&self, mask: fn(&str) -> String) -> Self {
         let entries = self.0.iter();
         Self(
             entries
