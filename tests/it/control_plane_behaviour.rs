@@ -1,5 +1,5 @@
-//! How a cluster reacts on its own: nodes that go down and recover, etcd endpoint failover, and
-//! DaemonSets.
+//! How a cluster reacts on its own: nodes that go down and recover, etcd endpoint failover,
+//! DaemonSets and Jobs.
 
 use crate::kubelet_node::{on_cluster, section};
 
@@ -327,8 +327,46 @@ fn daemons_run_on_every_node_that_they_fit() {
         &[
             "nginx:1.28",
             "nginx:1.27",
-            "older revisions of a DaemonSet are not available",
+            "daemonset.apps/agent rolled back",
         ],
     );
     assert_eq!(section(&text, "gone").lines().next(), Some(""), "{text}");
+}
+
+#[test]
+fn jobs_run_on_a_kubelet_and_deleted_pods_never_get_stuck() {
+    let text = on_cluster(
+        "control_planes = 1\nworkers = 0",
+        r#"
+        kubectl taint node controlplane node-role.kubernetes.io/control-plane- >/dev/null 2>&1
+        job() {
+          echo "{apiVersion: batch/v1, kind: Job, metadata: {name: $1}, spec: {backoffLimit: 0,
+            podReplacementPolicy: Failed, template: {spec: {restartPolicy: Never,
+            containers: [{name: $1, $2}], $3}}}}" | sed '1i ---' | kubectl create -f - >/dev/null
+        }
+        job real "$(grep -m1 image: etcd.yaml), command: [etcdctl, version]"
+        job simulated 'image: busybox'
+        job unpulled 'image: nginx:no-such-tag'
+        job unscheduled 'image: busybox' 'nodeSelector: {disk: none}'
+        until_ok 'kubectl get pods | grep "^unpulled.*ImagePull"'
+        until_ok 'kubectl get pods | grep ^unscheduled'
+        until_ok 'kubectl get pods | grep "^simulated.*Running"'
+        until_ok 'crictl stop --timeout 5 $(crictl ps -q --name simulated)'
+        kubectl delete pods -l 'job-name in (unpulled,unscheduled)' --wait=false >/dev/null
+        until_ok '[ $(kubectl get jobs | grep -cwE "Complete|Failed") = 4 ]'
+        echo "== jobs"; kubectl get jobs --no-headers | tr -s ' '
+        kubectl logs job/real
+        "#,
+    );
+    has(
+        &text,
+        "jobs",
+        &[
+            "real Complete 1/1",
+            "simulated Complete 1/1",
+            "unpulled Failed 0/1",
+            "unscheduled Failed 0/1",
+            "etcdctl version:",
+        ],
+    );
 }

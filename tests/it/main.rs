@@ -46,3 +46,4 @@ mod poor_hosts;
 mod sandbox_fabric;
 mod seed_commands;
 mod support;
+mod workloads;

@@ -8,6 +8,7 @@
 pub mod apply;
 pub mod autoscaling;
 pub mod certificate;
+pub mod cron;
 pub mod defaults;
 mod events;
 pub mod flags;

@@ -93,26 +93,32 @@ impl Store {
         self.tell(old.as_deref(), Some(&object));
     }
 
-    /// Takes a written object over before the watch brings it, unless the watch has
-    /// brought a newer one.
+    /// Stores an object unless it is outdated. Call it with the result of a write, so that the next
+    /// sync sees that write even if the watch lags behind.
     pub fn observe(&self, object: &Value) {
+        self.advance(object.clone(), true);
+    }
+
+    /// Never goes back to an older version; only a new list does, as after a restore of etcd.
+    fn advance(&self, object: Value, is_own_write: bool) {
         let version = |o: &Value| object::resource_version(o).parse::<u64>().unwrap_or(0);
-        let (key, copy) = (object::key(object), Arc::new(object.clone()));
+        let (key, object) = (object::key(&object), Arc::new(object));
         // The watch must not get in between the check and the insertion: its update would be lost.
         let mut items = self.items.write();
-        let newer = items
-            .get(&key)
-            .is_none_or(|have| version(have) < version(object));
-        let dead = self
-            .gone
-            .lock()
-            .iter()
-            .any(|uid| uid == object::uid(object));
-        if newer && !dead {
-            let old = items.insert(key, copy);
-            drop(items);
-            self.tell(old.as_deref(), Some(object));
+        let held = items.get(&key).map(|held| version(held));
+        let is_gone = || {
+            self.gone
+                .lock()
+                .iter()
+                .any(|uid| uid == object::uid(&object))
+        };
+        let offered = Some(version(&object));
+        if held > offered || is_own_write && (held == offered || is_gone()) {
+            return;
         }
+        let old = items.insert(key, Arc::clone(&object));
+        drop(items);
+        self.tell(old.as_deref(), Some(&object));
     }
 
     fn remove(&self, key: &str) {
@@ -140,6 +146,11 @@ impl Store {
         for key in gone {
             self.remove(&key);
         }
+        // A restore of etcd can bring deleted objects back.
+        let listed: HashSet<&str> = items.iter().map(object::uid).collect();
+        self.gone
+            .lock()
+            .retain(|uid| !listed.contains(uid.as_str()));
         for item in items {
             let same = self.get(&object::key(&item)).is_some_and(|have| {
                 object::resource_version(&have) == object::resource_version(&item)
@@ -180,7 +191,7 @@ impl Store {
                 self.replace(items);
                 self.synced.send_replace(true);
             }
-            Change::Applied(object) => self.put(object),
+            Change::Applied(object) => self.advance(object, false),
             Change::Deleted(object) => self.remove(&object::key(&object)),
         };
         client
@@ -207,5 +218,23 @@ mod tests {
             std::thread::sleep(Duration::from_millis(20));
         });
         assert_eq!(*store.all()[0], pod("2"));
+    }
+
+    #[test]
+    fn only_a_list_goes_back_in_time() {
+        let pod = |version: &str| serde_json::json!({"metadata": {"name": "a", "uid": "1", "resourceVersion": version}});
+        let store = Store::new(&kube_api::resources::PODS, "");
+        let held = || store.get("a").as_deref().cloned();
+        store.observe(&pod("10"));
+        store.advance(pod("9"), false);
+        assert_eq!(held(), Some(pod("10")));
+        store.replace(vec![pod("2")]);
+        assert_eq!(held(), Some(pod("2")));
+        store.remove("a");
+        store.observe(&pod("11"));
+        assert_eq!(held(), None);
+        store.replace(vec![pod("2")]);
+        store.observe(&pod("3"));
+        assert_eq!(held(), Some(pod("3")));
     }
 }

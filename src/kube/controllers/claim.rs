@@ -10,6 +10,9 @@ use serde_json::{Value, json};
 
 use super::{Shared, owned_by, owner};
 
+/// Keeps a Pod in the API until its Job has counted it.
+pub const JOB_FINALIZER: &str = "batch.kubernetes.io/job-tracking";
+
 /// Adopts and releases the objects in `all` for `set`, and returns its children. Only objects that
 /// satisfy `counts` are considered.
 pub(super) async fn claim(
@@ -17,7 +20,7 @@ pub(super) async fn claim(
     sets: &Store,
     all: &Store,
     set: &Value,
-    counts: fn(&Value) -> bool,
+    counts: &(dyn Fn(&Value) -> bool + Sync),
 ) -> Result<Vec<Arc<Value>>> {
     let selector = LabelSelector::from_object(at(set, "spec.selector"));
     let mut mine = Vec::new();
@@ -33,30 +36,52 @@ pub(super) async fn claim(
                 // Its labels no longer match, so release it.
                 let mut owners = list(&child, "metadata.ownerReferences").to_vec();
                 owners.retain(|owner| text(owner, "uid") != object::uid(set));
-                set_owners(shared, all, &child, json!(owners)).await?;
+                patch(shared, all, &child, json!({"ownerReferences": owners})).await?;
             }
         } else if matches
             && object::controller_of(&child).is_none()
-            && !object::deleting(set)
+            && is_live(sets, set)
             && !object::deleting(&child)
         {
             let mut owners = list(&child, "metadata.ownerReferences").to_vec();
             owners.push(owner(set, &sets.resource));
-            set_owners(shared, all, &child, json!(owners)).await?;
-            mine.push(child);
+            let mut metadata = json!({"ownerReferences": owners});
+            if sets.resource.is(&kube_api::resources::JOBS) {
+                let others = object::strings(&child, "metadata.finalizers")
+                    .filter(|name| *name != JOB_FINALIZER);
+                metadata["finalizers"] = others.chain([JOB_FINALIZER]).collect();
+            }
+            mine.extend(patch(shared, all, &child, metadata).await?.map(Arc::new));
         }
     }
     Ok(mine)
 }
 
-async fn set_owners(shared: &Shared, all: &Store, child: &Value, owners: Value) -> Result<()> {
-    let patch = json!({"metadata": {"uid": object::uid(child), "ownerReferences": owners}});
+/// False once an owner's deletion has begun, which can happen during a sync.
+pub(super) fn is_live(sets: &Store, set: &Value) -> bool {
+    sets.get(&object::key(set))
+        .is_some_and(|now| object::uid(&now) == object::uid(set) && !object::deleting(&now))
+}
+
+/// Patches a child's metadata and returns the result; `None` if the child is gone.
+pub(super) async fn patch(
+    shared: &Shared,
+    all: &Store,
+    child: &Value,
+    mut metadata: Value,
+) -> Result<Option<Value>> {
+    metadata["uid"] = json!(object::uid(child));
+    let patch = json!({"metadata": metadata});
     let (namespace, name) = (object::namespace(child), object::name(child));
     let done = shared
         .client
         .patch(&all.resource, namespace, name, "", &patch);
     match done.await {
-        Err(error) if !error.is_not_found() => Err(error),
-        _ => Ok(()),
+        Ok(child) => {
+            all.observe(&child);
+            Ok(Some(child))
+        }
+        Err(error) if error.is_not_found() => Ok(None),
+        Err(error) => Err(error),
     }
 }

@@ -1,73 +1,85 @@
-//! The DaemonSet controller: runs one Pod on each eligible node. (`pkg/controller/daemon`, 1.32.)
+//! The DaemonSet controller: runs one Pod on each eligible node. (`pkg/controller/daemon`, 1.37.)
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
-use component::now;
 use kube_api::object::{self, at, int, list, set, text};
 use kube_api::placement;
-use kube_api::resources;
-use kube_api::selector::LabelSelector;
-use kube_client::{Queue, Result, Store, work};
+use kube_api::resources::{CONTROLLER_REVISIONS, DAEMON_SETS, NODES, PODS};
+use kube_client::Result;
 use serde_json::{Value, json};
 
-use super::claim::claim;
+use super::history::{History, REVISION_LABEL};
 use super::rollout::resolve;
-use super::{Shared, active, available, owner, template};
+use super::workload::{self, Workload, count, set_counts};
+use super::{Shared, active, available, finished, owner, template};
 
-const HASH: &str = "controller-revision-hash";
-
-struct Controller {
-    shared: Arc<Shared>,
-    sets: Arc<Store>,
-    pods: Arc<Store>,
-    nodes: Arc<Store>,
-    queue: Arc<Queue>,
-}
+const NODE_TERMS: &str =
+    "spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms";
 
 /// Starts the controller.
 pub fn start(shared: &Arc<Shared>) {
-    let queue = Queue::new();
-    let controller = Arc::new(Controller {
-        shared: Arc::clone(shared),
-        sets: shared.store(&resources::DAEMON_SETS),
-        pods: shared.store(&resources::PODS),
-        nodes: shared.store(&resources::NODES),
-        queue: Arc::clone(&queue),
-    });
-    let wake = Arc::clone(&queue);
-    controller.sets.on_change(move |old, new| {
-        if let Some(set) = new.or(old) {
-            wake.add(object::key(set));
-        }
-    });
-    let wake = Arc::clone(&queue);
-    controller.pods.on_change(move |old, new| {
-        let Some(pod) = new.or(old) else { return };
-        if let Some(owner) = object::controller_of(pod).filter(|o| text(o, "kind") == "DaemonSet") {
-            wake.add(format!(
-                "{}/{}",
-                object::namespace(pod),
-                text(owner, "name")
-            ));
-        }
-    });
-    let (wake, sets) = (Arc::clone(&queue), Arc::clone(&controller.sets));
-    controller.nodes.on_change(move |old, new| {
+    let queue = workload::start(
+        shared,
+        "daemonset-controller",
+        &DAEMON_SETS,
+        &[&PODS, &CONTROLLER_REVISIONS],
+        |daemon| Box::pin(sync(daemon)),
+    );
+    let sets = shared.store(&DAEMON_SETS);
+    shared.store(&NODES).on_change(move |old, new| {
         // Heartbeats change nothing that matters here.
-        let key = |node: Option<&Value>| {
-            node.map(|n| (at(n, "spec").clone(), at(n, "metadata.labels").clone()))
-        };
-        if key(old) != key(new) {
+        let changed = |path| old.map(|node| at(node, path)) != new.map(|node| at(node, path));
+        if changed("spec") || changed("metadata.labels") {
             for set in sets.all() {
-                wake.add(object::key(&set));
+                queue.add(object::key(&set));
             }
         }
     });
-    work("daemonset", &queue, 2, move |key| {
-        let controller = Arc::clone(&controller);
-        async move { controller.sync(&key).await }
-    });
+}
+
+async fn sync(daemon: &mut Workload) -> Result<()> {
+    if object::deleting(&daemon.object) {
+        return Ok(());
+    }
+    let nodes = daemon.shared.store(&NODES);
+    nodes.synced().await;
+    let nodes = nodes.all();
+    let history = History::record(daemon, REVISION_LABEL).await?;
+    let hash = object::label(&history.newest, REVISION_LABEL);
+    let pods = daemon.claim(&PODS, &|_| true).await?;
+    let plan = plan(
+        &daemon.object,
+        &slots(&daemon.object, &nodes, &pods),
+        hash,
+        daemon.now,
+    );
+    let outcome = execute(daemon, plan, hash).await;
+
+    let pods = daemon.children(&PODS);
+    daemon.wake_when_available(&pods);
+    let mut status = status(
+        &daemon.object,
+        &slots(&daemon.object, &nodes, &pods),
+        hash,
+        daemon.now,
+    );
+    set_counts(&mut status, &[("collisionCount", history.collisions)]);
+    daemon.write_status(status).await?;
+    history.prune(daemon, &pods).await?;
+    outcome
+}
+
+async fn execute(daemon: &Workload, plan: Plan<'_>, hash: &str) -> Result<()> {
+    for pod in plan.delete {
+        daemon.delete_pod(pod).await?;
+    }
+    for node in plan.create {
+        daemon
+            .create_pod(pod_for(&daemon.object, node, hash))
+            .await?;
+    }
+    Ok(())
 }
 
 /// Adds the tolerations that keep DaemonSet Pods on unhealthy nodes.
@@ -93,222 +105,193 @@ fn tolerations(spec: &mut Value) {
     set(spec, "tolerations", json!(all));
 }
 
-impl Controller {
-    fn pod_for(&self, daemon: &Value, node: &str, hash: &str) -> Value {
-        let owner = owner(daemon, &self.sets.resource);
-        let mut pod = template::pod(
-            at(daemon, "spec.template"),
-            object::namespace(daemon),
-            object::name(daemon),
-            owner,
-        );
-        pod["metadata"]["labels"][HASH] = json!(hash);
-        let generation = object::annotation(daemon, "deprecated.daemonset.template.generation");
-        if !generation.is_empty() {
-            pod["metadata"]["labels"]["pod-template-generation"] = json!(generation);
-        }
-        if let Some(spec) = pod.get_mut("spec") {
-            tolerations(spec);
-            // The Pod is tied to its node; the scheduler binds it.
-            set(
-                spec,
-                "affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution",
-                json!({
-                "nodeSelectorTerms": [{"matchFields": [{"key": "metadata.name", "operator": "In", "values": [node]}]}]}),
-            );
-        }
-        pod
+fn pod_for(daemon: &Value, node: &str, hash: &str) -> Value {
+    let mut pod = template::pod(
+        at(daemon, "spec.template"),
+        object::namespace(daemon),
+        object::name(daemon),
+        owner(daemon, &DAEMON_SETS),
+    );
+    pod["metadata"]["labels"][REVISION_LABEL] = json!(hash);
+    let generation = object::annotation(daemon, "deprecated.daemonset.template.generation");
+    if !generation.is_empty() {
+        pod["metadata"]["labels"]["pod-template-generation"] = json!(generation);
     }
+    tolerations(&mut pod["spec"]);
+    // The Pod is tied to its node; the scheduler binds it.
+    let field = json!({"key": "metadata.name", "operator": "In", "values": [node]});
+    set(&mut pod, NODE_TERMS, json!([{"matchFields": [field]}]));
+    pod
+}
 
-    async fn sync(&self, key: &str) -> Result<()> {
-        self.pods.synced().await;
-        self.nodes.synced().await;
-        let Some(daemon) = self.sets.get(key) else {
-            return Ok(());
-        };
-        let daemon = self.sets.resource.typed(&daemon);
-        let hash = template::hash(at(&daemon, "spec.template"), 0);
-        let mine = claim(&self.shared, &self.sets, &self.pods, &daemon, |_| true).await?;
-        if !object::deleting(&daemon) {
-            self.place(&daemon, &hash, &mine).await?;
+/// The node that a daemon's Pod is meant for.
+fn node_of(pod: &Value) -> Option<&str> {
+    let target = &at(pod, NODE_TERMS)[0]["matchFields"][0]["values"][0];
+    at(pod, "spec.nodeName").as_str().or(target.as_str())
+}
+
+/// A DaemonSet's place on one node.
+#[derive(Default)]
+struct Slot<'a> {
+    /// Whether the node should get a Pod.
+    wanted: bool,
+    /// Whether a Pod that is already there may stay.
+    tolerated: bool,
+    /// Oldest first.
+    pods: Vec<&'a Value>,
+}
+
+/// By node name.
+type Slots<'a> = BTreeMap<&'a str, Slot<'a>>;
+
+fn slots<'a>(daemon: &Value, nodes: &'a [Arc<Value>], pods: &'a [Arc<Value>]) -> Slots<'a> {
+    let mut sample = at(daemon, "spec.template").clone();
+    tolerations(&mut sample["spec"]);
+    let pinned = text(&sample, "spec.nodeName");
+    let mut slots = Slots::new();
+    for node in nodes {
+        if pinned.is_empty() || pinned == object::name(node) {
+            let slot = slots.entry(object::name(node)).or_default();
+            (slot.wanted, slot.tolerated) = placement::fits_daemon(&sample, node);
         }
-        self.status(key, &daemon, &hash, &mine).await
     }
-
-    /// The node a daemon's Pod is meant for.
-    fn node_of(pod: &Value) -> &str {
-        let bound = text(pod, "spec.nodeName");
-        if !bound.is_empty() {
-            return bound;
+    for pod in pods {
+        if let Some(node) = node_of(pod).filter(|_| !(finished(pod) && object::deleting(pod))) {
+            let here = &mut slots.entry(node).or_default().pods;
+            here.push(pod);
+            here.sort_by_key(|pod| text(pod, "metadata.creationTimestamp"));
         }
-        let terms = "spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms";
-        list(pod, terms)
-            .first()
-            .and_then(|term| list(term, "matchFields").first())
-            .and_then(|field| list(field, "values").first())
-            .and_then(Value::as_str)
-            .unwrap_or("")
     }
+    slots
+}
 
-    async fn place(&self, daemon: &Value, hash: &str, mine: &[Arc<Value>]) -> Result<()> {
-        let events = self.shared.events.of("daemonset-controller");
-        let mut outdated = Vec::new();
-        let mut missing = 0;
-        let nodes = self.nodes.all();
-        for node in &nodes {
-            let name = object::name(node);
-            let pod = self.pod_for(daemon, name, hash);
-            let (wanted, stays) = placement::fits_daemon(&pod, node);
-            let here: Vec<&Arc<Value>> = mine
-                .iter()
-                .filter(|pod| Self::node_of(pod) == name)
-                .collect();
-            let living: Vec<&&Arc<Value>> = here.iter().filter(|pod| active(pod)).collect();
-            if wanted && here.iter().all(|pod| !object::deleting(pod)) && living.is_empty() {
-                // A finished Pod makes room for its successor.
-                for dead in &here {
-                    self.remove(daemon, dead).await?;
-                }
-                let created = self
-                    .shared
-                    .client
-                    .create(&self.pods.resource, object::namespace(daemon), pod)
-                    .await;
-                match created {
-                    Ok(pod) => {
-                        self.pods.observe(&pod);
-                        events.normal(
-                            daemon,
-                            "SuccessfulCreate",
-                            format!("Created pod: {}", object::name(&pod)),
-                        );
-                    }
-                    Err(error) if error.is_terminating() => return Ok(()),
-                    Err(error) => {
-                        events.warning(daemon, "FailedCreate", format!("Error creating: {error}"));
-                        return Err(error);
-                    }
-                }
-            } else if !stays {
-                for pod in living {
-                    self.remove(daemon, pod).await?;
-                }
+#[derive(Default)]
+struct Plan<'a> {
+    /// The nodes that get a Pod.
+    create: Vec<&'a str>,
+    delete: Vec<&'a Value>,
+}
+
+fn plan<'a>(daemon: &Value, slots: &Slots<'a>, hash: &str, now: i64) -> Plan<'a> {
+    let strategy = at(daemon, "spec.updateStrategy");
+    let rolling = strategy["type"] != "OnDelete";
+    let desired = count(slots.values().filter(|slot| slot.wanted));
+    let limit = |name: &str| resolve(&strategy["rollingUpdate"][name], desired, true);
+    let surging = rolling && limit("maxSurge") > 0;
+    let mut budget = limit(if surging {
+        "maxSurge"
+    } else {
+        "maxUnavailable"
+    })
+    .max(1);
+    let seconds = int(daemon, "spec.minReadySeconds").unwrap_or(0);
+    let is_up = |pod: &Value| available(pod, seconds, now).is_ok();
+
+    let (mut plan, mut outdated) = (Plan::default(), Vec::new());
+    for (&node, slot) in slots {
+        if slot.wanted && slot.pods.is_empty() {
+            plan.create.push(node);
+        }
+        let (mut old, mut new) = (None, None);
+        for &pod in slot.pods.iter().filter(|pod| !object::deleting(pod)) {
+            let has_room = surging || old.or(new).is_none();
+            let is_new = object::label(pod, REVISION_LABEL) == hash;
+            let kept = if is_new { &mut new } else { &mut old };
+            if slot.tolerated && active(pod) && has_room && kept.is_none() {
+                *kept = Some(pod);
             } else {
-                for pod in living.iter().skip(1) {
-                    self.remove(daemon, pod).await?;
-                }
-                if let Some(pod) = living.first() {
-                    if object::label(pod, HASH) != hash {
-                        outdated.push(Arc::clone(pod));
-                    }
-                    missing += usize::from(!object::condition_true(pod, "Ready"));
-                }
+                plan.delete.push(pod);
             }
         }
-        for pod in mine.iter().filter(|pod| active(pod)) {
-            let node = Self::node_of(pod);
-            if !node.is_empty() && !nodes.iter().any(|n| object::name(n) == node) {
-                self.remove(daemon, pod).await?;
-            }
+        match (old, new) {
+            (Some(old), Some(new)) if is_up(new) || !is_up(old) => plan.delete.push(old),
+            (Some(_), Some(_)) => budget -= 1,
+            (Some(old), None) if rolling => outdated.push((node, old)),
+            _ => {}
         }
-        if text(daemon, "spec.updateStrategy.type") == "OnDelete" {
-            return Ok(());
-        }
-        let total = i64::try_from(nodes.len()).unwrap_or(0);
-        let most = resolve(
-            at(daemon, "spec.updateStrategy.rollingUpdate.maxUnavailable"),
-            total,
-            true,
-        )
-        .max(1);
-        let mut may = usize::try_from(most).unwrap_or(1).saturating_sub(missing);
-        for pod in outdated {
-            let broken = !object::condition_true(&pod, "Ready");
-            if broken || may > 0 {
-                may = may.saturating_sub(usize::from(!broken));
-                self.remove(daemon, &pod).await?;
-            }
-        }
-        Ok(())
+        budget -= i64::from(!surging && slot.wanted && !old.or(new).is_some_and(is_up));
     }
-
-    async fn remove(&self, daemon: &Value, pod: &Value) -> Result<()> {
-        let (name, uid) = (object::name(pod), object::uid(pod));
-        let done = self
-            .shared
-            .client
-            .delete(&self.pods.resource, object::namespace(pod), name, uid, "")
-            .await;
-        match done {
-            Ok(()) => {
-                let events = self.shared.events.of("daemonset-controller");
-                events.normal(daemon, "SuccessfulDelete", format!("Deleted pod: {name}"));
-                Ok(())
-            }
-            Err(error) if error.is_not_found() || error.is_conflict() => Ok(()),
-            Err(error) => Err(error),
-        }
-    }
-
-    async fn status(
-        &self,
-        key: &str,
-        daemon: &Value,
-        hash: &str,
-        mine: &[Arc<Value>],
-    ) -> Result<()> {
-        let selector = LabelSelector::from_object(at(daemon, "spec.selector"));
-        let seconds = int(daemon, "spec.minReadySeconds").unwrap_or(0);
-        let (mut desired, mut current, mut wrong, mut ready, mut usable, mut updated) =
-            (0, 0, 0, 0, 0, 0);
-        for node in self.nodes.all() {
-            let name = object::name(&node);
-            let (wanted, _) = placement::fits_daemon(&self.pod_for(daemon, name, hash), &node);
-            let pod = mine.iter().find(|pod| {
-                active(pod)
-                    && text(pod, "spec.nodeName") == name
-                    && selector.matches(at(pod, "metadata.labels"))
-            });
-            desired += i64::from(wanted);
-            let Some(pod) = pod else { continue };
-            if !wanted {
-                wrong += 1;
+    for (node, pod) in outdated {
+        // Replacing a Pod that is down anyway costs nothing.
+        if is_up(pod) {
+            budget -= 1;
+            if budget < 0 {
                 continue;
             }
-            current += 1;
-            updated += i64::from(object::label(pod, HASH) == hash);
-            ready += i64::from(object::condition_true(pod, "Ready"));
-            match available(pod, seconds, now()) {
-                Ok(()) => usable += 1,
-                Err(Some(left)) => self
-                    .queue
-                    .add_after(key, Duration::from_secs(left.unsigned_abs())),
-                Err(None) => {}
-            }
         }
-        let mut status = json!({"currentNumberScheduled": current, "desiredNumberScheduled": desired,
-            "numberMisscheduled": wrong, "numberReady": ready,
-            "observedGeneration": at(daemon, "metadata.generation")});
-        for (field, count) in [
-            ("numberAvailable", usable),
-            ("numberUnavailable", desired - usable),
-            ("updatedNumberScheduled", updated),
-        ] {
-            if count > 0 {
-                status[field] = json!(count);
-            }
+        if surging && slots[node].wanted {
+            plan.create.push(node);
+        } else {
+            plan.delete.push(pod);
         }
-        if *at(daemon, "status") == status {
-            return Ok(());
+    }
+    plan
+}
+
+fn status(daemon: &Value, slots: &Slots<'_>, hash: &str, now: i64) -> Value {
+    let seconds = int(daemon, "spec.minReadySeconds").unwrap_or(0);
+    let wanted = || slots.values().filter(|slot| slot.wanted);
+    let pods = || wanted().filter_map(|slot| slot.pods.first());
+    let up = count(pods().filter(|pod| available(pod, seconds, now).is_ok()));
+    let updated = pods().filter(|pod| object::label(pod, REVISION_LABEL) == hash);
+    let misplaced = slots
+        .values()
+        .filter(|slot| !slot.wanted && !slot.pods.is_empty());
+    let mut status = json!({
+        "currentNumberScheduled": count(pods()),
+        "desiredNumberScheduled": count(wanted()),
+        "numberMisscheduled": count(misplaced),
+        "numberReady": count(pods().filter(|pod| object::condition_true(pod, "Ready"))),
+        "observedGeneration": at(daemon, "metadata.generation"),
+    });
+    set_counts(
+        &mut status,
+        &[
+            ("numberAvailable", up),
+            ("numberUnavailable", count(wanted()) - up),
+            ("updatedNumberScheduled", count(updated)),
+        ],
+    );
+    status
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::workload::samples::{NOW, pods, with_spec};
+
+    #[test]
+    fn rollouts_stay_within_their_limits() {
+        const SURGE: &str = "updateStrategy: {rollingUpdate: {maxSurge: 1}}";
+        let nodes = ["0", "1", "2"].map(|name| Arc::new(json!({"metadata": {"name": name}})));
+        #[rustfmt::skip]
+        let table = [
+            ("", "1, 1, 7", "+0 +2 -1 -7"),
+            ("", "0 failed, 1, 2", "-0"),
+            ("", "0 old, 1 old, 2 old", "-0"),
+            ("", "0 old deleted, 1 old, 2 old", ""),
+            ("", "1 old, 2 old", "+0"),
+            ("", "0 pending, 1 old, 2 old pending", "-2"),
+            ("minReadySeconds: 60", "0 recent, 1 old, 2 old", ""),
+            ("updateStrategy: {rollingUpdate: {maxUnavailable: 50%}}", "0 old, 1 old, 2 old", "-0 -1"),
+            ("updateStrategy: {type: OnDelete}", "0 old, 1 old pending", "+2"),
+            (SURGE, "0 old, 1 old, 2 old", "+0"),
+            (SURGE, "0 old, 0 pending, 1 old, 2 old", ""),
+            (SURGE, "0 old, 0, 1 old, 2 old", "+1 -0"),
+            ("template: {spec: {nodeName: '1'}}", "", "+1"),
+            ("template: {spec: {affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: \
+              {nodeSelectorTerms: [{matchExpressions: [{key: gpu, operator: Exists}]}]}}}}}", "0", "-0"),
+        ];
+        for (spec, state, expected) in table {
+            let (daemon, pods) = (with_spec(spec), pods(state));
+            let plan = plan(&daemon, &slots(&daemon, &nodes, &pods), "new", NOW);
+            let mut steps: Vec<_> = plan.create.iter().map(|node| format!("+{node}")).collect();
+            steps.extend(
+                plan.delete
+                    .iter()
+                    .map(|pod| object::name(pod)[1..].to_owned()),
+            );
+            assert_eq!(steps.join(" "), expected, "{spec}: {state}");
         }
-        let mut new = daemon.clone();
-        set(&mut new, "status", status);
-        let written = self
-            .shared
-            .client
-            .update(&self.sets.resource, &new, "status")
-            .await?;
-        self.sets.observe(&written);
-        Ok(())
     }
 }

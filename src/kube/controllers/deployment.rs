@@ -107,7 +107,7 @@ impl Controller {
             &self.deployments,
             &self.sets,
             &deployment,
-            |_| true,
+            &|_| true,
         )
         .await?;
         let mut sets: Vec<Value> = mine

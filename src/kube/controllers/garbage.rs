@@ -261,7 +261,9 @@ async fn orphan(shared: &Shared, store: &Store, owner: &Value) -> Result<()> {
                 .await;
             match done {
                 Err(error) if !error.is_not_found() && !error.is_conflict() => return Err(error),
-                _ => {}
+                Err(_) => {}
+                // With its old owner still in the cache, the orphan would be collected.
+                Ok(orphan) => other.observe(&orphan),
             }
         }
     }

@@ -21,22 +21,28 @@ mod accounts;
 mod aggregation;
 mod cidr;
 mod claim;
+mod cronjob;
 mod daemonset;
 mod deployment;
 mod disruption;
 mod endpoints;
 mod garbage;
+mod history;
+mod job;
 mod namespace;
 mod node;
+mod podgc;
 mod protection;
 mod quota;
 mod replicaset;
 mod rollout;
 mod signer;
+mod statefulset;
 mod template;
 mod tokens;
 mod ttl;
 mod volumes;
+mod workload;
 
 /// Registers a controller's handlers and starts its workers, before any informer runs.
 type Start = fn(&Arc<Shared>);
@@ -54,6 +60,7 @@ const CONTROLLERS: &[(&str, &str, Start)] = &[
         "clusterrole-aggregation-controller",
         aggregation::start,
     ),
+    ("cronjob", "cronjob-controller", cronjob::start),
     ("daemonset", "daemon-set-controller", daemonset::start),
     ("deployment", "deployment-controller", deployment::start),
     ("disruption", "disruption-controller", disruption::start),
@@ -63,6 +70,7 @@ const CONTROLLERS: &[(&str, &str, Start)] = &[
         "generic-garbage-collector",
         garbage::start,
     ),
+    ("job", "job-controller", job::start),
     ("namespace", "namespace-controller", namespace::start),
     ("node-ipam", "node-controller", cidr::start),
     ("node-lifecycle", "node-controller", node::start),
@@ -81,6 +89,11 @@ const CONTROLLERS: &[(&str, &str, Start)] = &[
         "pvc-protection-controller",
         protection::start_claims,
     ),
+    (
+        "pod-garbage-collector",
+        "pod-garbage-collector",
+        podgc::start,
+    ),
     ("replicaset", "replicaset-controller", replicaset::start),
     ("resourcequota", "resourcequota-controller", quota::start),
     (
@@ -89,7 +102,13 @@ const CONTROLLERS: &[(&str, &str, Start)] = &[
         accounts::start,
     ),
     ("serviceaccount-token", "", tokens::start),
+    ("statefulset", "statefulset-controller", statefulset::start),
     ("ttl", "ttl-controller", ttl::start),
+    (
+        "ttl-after-finished",
+        "ttl-after-finished-controller",
+        job::start_ttl,
+    ),
 ];
 
 /// The flags of kube-controller-manager that kubeadm's manifest uses.
@@ -374,7 +393,23 @@ fn owned_by(object: &Value, uid: &str) -> bool {
 
 /// Whether a Pod is active: neither finished nor being deleted.
 fn active(pod: &Value) -> bool {
-    !matches!(text(pod, "status.phase"), "Succeeded" | "Failed") && !object::deleting(pod)
+    !finished(pod) && !object::deleting(pod)
+}
+
+/// Whether a Pod is in a terminal phase.
+fn finished(pod: &Value) -> bool {
+    matches!(text(pod, "status.phase"), "Succeeded" | "Failed")
+}
+
+/// The timestamp at `path`, in seconds since the Unix epoch.
+fn time_at(object: &Value, path: &str) -> Option<i64> {
+    kube_api::time::parse(text(object, path))
+}
+
+/// When an object's deletion was requested, which is one grace period before its timestamp.
+fn deleted_at(object: &Value) -> Option<i64> {
+    let grace = object::int(object, "metadata.deletionGracePeriodSeconds");
+    Some(time_at(object, "metadata.deletionTimestamp")?.saturating_sub(grace.unwrap_or(0)))
 }
 
 /// Whether a Pod has been ready for at least `seconds`; if not yet, how many are left.

@@ -131,7 +131,7 @@ impl Controller {
 
     /// The set's active Pods; orphans that match are adopted.
     async fn claim(&self, set: &Value) -> Result<Vec<Arc<Value>>> {
-        claim(&self.shared, &self.sets, &self.pods, set, active).await
+        claim(&self.shared, &self.sets, &self.pods, set, &active).await
     }
 
     async fn manage(&self, key: &str, set: &Value, mine: &[Arc<Value>]) -> Result<()> {
@@ -284,7 +284,7 @@ fn set_status(object: &mut Value, status: Value) {
 }
 
 /// The deletion order: unscheduled, pending, unready, younger.
-fn rank(pod: &Value) -> (bool, u8, bool, i64) {
+pub fn rank(pod: &Value) -> (bool, u8, bool, i64) {
     let phase = match text(pod, "status.phase") {
         "Pending" => 0,
         "Unknown" => 1,

@@ -9,7 +9,6 @@ pub const HASH_LABEL: &str = "pod-template-hash";
 /// A short 32-bit FNV-1a hash in the alphabet of generated names. Kubernetes hashes a dump of the
 /// Go struct, so its values differ.
 pub fn hash(value: &Value, salt: i64) -> String {
-    const ALPHABET: &[u8] = b"bcdfghjklmnpqrstvwxz2456789";
     let mut hash: u32 = 0x811c_9dc5;
     for byte in value.to_string().bytes() {
         hash = (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
@@ -19,6 +18,12 @@ pub fn hash(value: &Value, salt: i64) -> String {
             hash = (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
         }
     }
+    encode(hash)
+}
+
+/// A hash in the alphabet of generated names.
+pub fn encode(hash: u32) -> String {
+    const ALPHABET: &[u8] = b"bcdfghjklmnpqrstvwxz2456789";
     hash.to_string()
         .bytes()
         .map(|b| char::from(ALPHABET[usize::from(b) % ALPHABET.len()]))

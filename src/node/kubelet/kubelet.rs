@@ -321,6 +321,16 @@ impl Kubelet {
         let _ = self.statuses.send(push);
     }
 
+    /// Fails a deleted Pod that has no terminal phase yet. A Job keeps its finalizer until then.
+    fn report_terminal(&self, pod: &Value, mut status: Value) {
+        let is_terminal = matches!(object::text(&status, "phase"), "Succeeded" | "Failed");
+        if !is_terminal && !object::list(pod, "metadata.finalizers").is_empty() {
+            status["phase"] = "Failed".into();
+            let (path, uid) = (path(pod), object::uid(pod).to_owned());
+            let _ = self.statuses.send(Push { path, uid, status });
+        }
+    }
+
     fn stopped(&mut self, key: &str) {
         self.ledger.forget(key);
         let Some(one) = self.running.remove(key) else {
@@ -331,6 +341,7 @@ impl Kubelet {
                 self.start(one.pod, false);
             } else if !one.gone {
                 // All containers have stopped, so complete the deletion.
+                self.report_terminal(&one.pod, one.status);
                 self.delete(&one.pod, key);
             }
             return;
@@ -418,6 +429,10 @@ impl Kubelet {
         let Some(one) = self.running.get_mut(&uid) else {
             let phase = object::text(&pod, "status.phase");
             if deleting {
+                // After our own deletion, the final status is already on its way.
+                if phase == "Pending" || pod["metadata"]["deletionGracePeriodSeconds"] != 0 {
+                    self.report_terminal(&pod, pod["status"].clone());
+                }
                 self.delete(&pod, &uid);
             } else if phase != "Succeeded" && phase != "Failed" {
                 self.start(pod, false);

@@ -241,6 +241,22 @@ impl Server {
         self.cluster.directory.path().join(name)
     }
 
+    /// Writes a kubeconfig for a [`Request::user`], and returns its path.
+    pub fn kubeconfig(&self, user: &str) -> PathBuf {
+        let name = user.replace([' ', ':'], "-");
+        let [pem, path] = ["pem", "conf"].map(|ending| self.file(&format!("{name}.{ending}")));
+        fs::write(&pem, issue(&self.cluster.issuer, user).concat()).expect("a file");
+        let url = format!("https://127.0.0.1:{}", self.port);
+        let config = serde_json::json!({
+            "apiVersion": "v1", "kind": "Config", "current-context": "c",
+            "clusters": [{"name": "c", "cluster": {"server": url, "certificate-authority": self.file("ca.crt")}}],
+            "users": [{"name": "c", "user": {"client-certificate": pem, "client-key": pem}}],
+            "contexts": [{"name": "c", "context": {"cluster": "c", "user": "c"}}],
+        });
+        fs::write(&path, config.to_string()).expect("a file");
+        path
+    }
+
     /// A new HTTP/2 connection for a [`Request::user`].
     pub fn connect(&self, user: &str) -> Channel {
         let identity = (!user.is_empty()).then(|| {

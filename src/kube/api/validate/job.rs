@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 use super::field::Field;
 use super::names::{dns_label, qualified_name};
 use super::workload::fixed_selector;
-use super::{cron, internal, pod};
+use super::{internal, pod};
+use crate::cron;
 use crate::object::{at, condition_true, copy, flag, int, list, remove, text};
 use crate::selector::LabelSelector;
 
@@ -362,26 +363,18 @@ pub(crate) fn cron_job(job: &Field<'_>) {
     }
 }
 
-/// The names of time zones, by area: `Europe: Amsterdam Andorra …`.
-const ZONES: &str = include_str!("zones.txt");
-
 fn time_zone(zone: &Field<'_>) {
     if !zone.is_set() {
         return;
     }
     let name = zone.text();
-    let (area, place) = name.rsplit_once('/').unwrap_or(("", name));
-    let known = ZONES
-        .lines()
-        .filter_map(|line| line.split_once(':'))
-        .any(|(other, places)| other == area && places.split(' ').any(|other| other == place));
     if name.is_empty() {
         zone.invalid("timeZone must be nil or non-empty string");
     } else if name.eq_ignore_ascii_case("Local") {
         zone.invalid(
             "timeZone must be an explicit time zone as defined in https://www.iana.org/time-zones",
         );
-    } else if !known {
+    } else if cron::Zone::named(name).is_none() {
         zone.invalid(&format!("unknown time zone {name}"));
     }
 }

@@ -1,6 +1,6 @@
 //! `kubectl rollout history`.
 
-use super::{replica_sets, targets};
+use super::{owned_revisions, revisions, targets};
 use crate::command::{Action, Arguments, Command};
 use crate::cx::{Cx, put};
 use crate::error::{Error, Outcome, fail};
@@ -50,20 +50,17 @@ async fn run(cx: &Cx) -> Outcome {
 }
 
 async fn one(cx: &Cx, item: &Item, revision: i64, format: &Format) -> Outcome<String> {
-    if item.res.kind != "Deployment" {
-        return fail(super::no_revisions(item, "history"));
-    }
-    let sets = replica_sets(cx, item).await?;
+    let kind = match item.res.kind.as_str() {
+        "Deployment" => &resources::REPLICA_SETS,
+        _ if revisions::are_kept_for(item) => &resources::CONTROLLER_REVISIONS,
+        _ => return fail(super::no_revisions(item, "history")),
+    };
+    let sets = owned_revisions(cx, item, kind).await?;
     if !matches!(format, Format::Plain) {
         let wanted = sets
             .iter()
             .filter(|(number, _)| revision == 0 || *number == revision);
-        let render = |set: &Value| {
-            format.render(
-                cx,
-                &crate::source::fetched(&resources::REPLICA_SETS, set.clone()).object,
-            )
-        };
+        let render = |set: &Value| format.render(cx, &snapshot(item, set));
         let texts = wanted
             .map(|(_, set)| render(set))
             .collect::<Outcome<Vec<_>>>()?;
@@ -88,9 +85,9 @@ async fn one(cx: &Cx, item: &Item, revision: i64, format: &Format) -> Outcome<St
         let Some((_, set)) = sets.iter().find(|(r, _)| *r == revision) else {
             return fail("unable to find the specified revision");
         };
-        let mut shown = set["spec"]["template"].clone();
+        let mut shown = snapshot(item, set)["spec"]["template"].take();
         let cause = annotation(set, CHANGE_CAUSE);
-        if !cause.is_empty() {
+        if !cause.is_empty() && !revisions::are_kept_for(item) {
             shown["metadata"]["annotations"][CHANGE_CAUSE] = Value::from(cause);
         }
         return Ok(format!(
@@ -105,6 +102,16 @@ async fn one(cx: &Cx, item: &Item, revision: i64, format: &Format) -> Outcome<St
         table.push_str(&format!("{revision}\t{cause}\n"));
     }
     Ok(format!("{name} \n{}\n", DESCRIBE.format(&table)))
+}
+
+/// What is shown for a revision: the ReplicaSet, or else the owner with that template.
+fn snapshot(item: &Item, revision: &Value) -> Value {
+    if !revisions::are_kept_for(item) {
+        return crate::source::fetched(&resources::REPLICA_SETS, revision.clone()).object;
+    }
+    let mut owner = item.object.clone();
+    owner["spec"]["template"] = revisions::template(revision);
+    owner
 }
 
 /// A Pod template as `describe` shows it, but not aligned.

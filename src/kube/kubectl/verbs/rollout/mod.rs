@@ -4,6 +4,7 @@
 //! Kubernetes 1.37.
 
 mod history;
+mod revisions;
 mod status;
 
 use crate::client::{JSON_PATCH, STRATEGIC_PATCH};
@@ -220,24 +221,26 @@ async fn restart(cx: &Cx, item: &Item) -> Outcome<(Value, &'static str)> {
     Ok((send(cx, item, STRATEGIC_PATCH, &patch).await?, "restarted"))
 }
 
-/// The ReplicaSets of a Deployment with their revisions, oldest first.
-async fn replica_sets(cx: &Cx, deployment: &Item) -> Outcome<Vec<(i64, Value)>> {
-    let uid = kube_api::object::uid(&deployment.object).to_owned();
-    let selector = selector_text(&deployment.object["spec"]["selector"]);
-    let path = Target::new(resources::REPLICA_SETS.path(&deployment.namespace, ""))
+/// The ReplicaSets or ControllerRevisions of an object with their numbers, oldest first.
+async fn owned_revisions(
+    cx: &Cx,
+    owner: &Item,
+    kind: &resources::Resource,
+) -> Outcome<Vec<(i64, Value)>> {
+    let uid = kube_api::object::uid(&owner.object);
+    let selector = selector_text(&owner.object["spec"]["selector"]);
+    let path = Target::new(kind.path(&owner.namespace, ""))
         .with_some("labelSelector", &selector)
         .finish();
     let all = cx.client()?.get(&path).await?;
     let mut owned: Vec<(i64, Value)> = list(&all, "items")
         .iter()
-        .filter(|rs| {
-            kube_api::object::controller_of(rs).is_some_and(|owner| text(owner, "uid") == uid)
+        .filter(|child| {
+            kube_api::object::controller_of(child).is_some_and(|owner| text(owner, "uid") == uid)
         })
-        .filter_map(|rs| {
-            Some((
-                kube_api::object::annotation(rs, REVISION).parse().ok()?,
-                rs.clone(),
-            ))
+        .filter_map(|child| {
+            let annotated = kube_api::object::annotation(child, REVISION).parse().ok();
+            Some((child["revision"].as_i64().or(annotated)?, child.clone()))
         })
         .collect();
     owned.sort_by_key(|(revision, _)| *revision);
@@ -266,32 +269,30 @@ async fn undo(cx: &Cx) -> Outcome {
     Error::collect(errors)
 }
 
-/// The error for a kind without revision history: kubectl's message, or ours if only this cluster
-/// lacks it.
+/// The error for a kind without revision history.
 fn no_revisions(item: &Item, lacks: &str) -> String {
-    match item.res.kind.as_str() {
-        "DaemonSet" | "StatefulSet" => format!(
-            "older revisions of a {} are not available: kubedrill keeps no ControllerRevisions; apply the older template instead",
-            item.res.kind
-        ),
-        _ if lacks == "rollbacker" => format!(
+    if lacks == "rollbacker" {
+        return format!(
             "no rollbacker has been implemented for {:?}",
             group_kind(item)
-        ),
-        _ => format!(
-            "error retrieving {lacks} for \"{}\", no visitor method exists for {{{} {}}}",
-            group_kind(item),
-            item.res.group,
-            item.res.kind
-        ),
+        );
     }
+    format!(
+        "error retrieving {lacks} for \"{}\", no visitor method exists for {{{} {}}}",
+        group_kind(item),
+        item.res.group,
+        item.res.kind
+    )
 }
 
 async fn undo_one(cx: &Cx, item: &Item, dry_run: DryRun) -> Outcome<String> {
+    if revisions::are_kept_for(item) {
+        return revisions::undo(cx, item, dry_run).await;
+    }
     if item.res.kind != "Deployment" {
         return fail(no_revisions(item, "rollbacker"));
     }
-    let sets = replica_sets(cx, item).await?;
+    let sets = owned_revisions(cx, item, &resources::REPLICA_SETS).await?;
     let to = cx.flags.int("to-revision");
     let found = if to == 0 {
         // The one before the newest.

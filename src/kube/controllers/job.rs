@@ -1,0 +1,180 @@
+//! The Job controller, and the deletion of finished Jobs. (`pkg/controller/job` and
+//! `ttlafterfinished`, 1.37.)
+//!
+//! A finished Pod is counted exactly once, even across a crash: its UID is written to
+//! `status.uncountedTerminatedPods`, then its finalizer is removed, and a later sync moves it from
+//! that list to a counter.
+
+use std::sync::Arc;
+
+use kube_api::object::{self, condition_true, int, text};
+use kube_api::resources::{JOBS, PODS};
+use kube_client::{Queue, Result};
+use serde_json::{Value, json};
+
+use super::claim::{self, JOB_FINALIZER};
+use super::workload::{self, Workload};
+use super::{Shared, owned_by, time_at};
+
+mod indexes;
+mod plan;
+mod pod;
+#[cfg(test)]
+mod tests;
+
+pub fn start(shared: &Arc<Shared>) {
+    workload::start(shared, "job-controller", &JOBS, &[&PODS], |job| {
+        Box::pin(sync(job))
+    });
+    let (orphans, pods) = (Queue::new(), shared.store(&PODS));
+    let wake = Arc::clone(&orphans);
+    pods.on_change(move |_, new| {
+        if let Some(pod) = new.filter(|pod| pod::is_tracked(pod)) {
+            wake.add(object::key(pod));
+        }
+    });
+    let wake = Arc::clone(&orphans);
+    shared.store(&JOBS).on_change(move |old, new| {
+        if let Some(job) = old.filter(|_| new.is_none_or(|job| outcome(job).is_some())) {
+            for pod in pods.in_namespace(object::namespace(job)) {
+                if owned_by(&pod, object::uid(job)) {
+                    wake.add(object::key(&pod));
+                }
+            }
+        }
+    });
+    let shared = Arc::clone(shared);
+    kube_client::work("job-orphan-pod", &orphans, 1, move |key| {
+        release_orphan(Arc::clone(&shared), key)
+    });
+}
+
+/// The condition `Complete` or `Failed`; `None` until the Job has finished.
+pub fn outcome(job: &Value) -> Option<&Value> {
+    let kind = ["Complete", "Failed"]
+        .into_iter()
+        .find(|kind| condition_true(job, kind));
+    object::condition(job, kind?)
+}
+
+fn is_managed_elsewhere(job: &Value) -> bool {
+    !matches!(
+        text(job, "spec.managedBy"),
+        "" | "kubernetes.io/job-controller"
+    )
+}
+
+async fn sync(job: &mut Workload) -> Result<()> {
+    if outcome(&job.object).is_some() || is_managed_elsewhere(&job.object) {
+        job.memory = Value::Null;
+        return Ok(());
+    }
+    let before = job.object.clone();
+    let pods = job.claim(&PODS, &|_| true).await?;
+    let plan = plan::plan(&before, &pods, &mut job.memory, job.now);
+    for time in &plan.wake_at {
+        job.wake_at(*time);
+    }
+    let scaled = scale(job, &plan).await;
+    if scaled.is_ok() && !(plan.create.is_empty() && plan.surplus.is_empty()) {
+        // The changed Pods have queued another sync, whose status will include them.
+        return Ok(());
+    }
+    job.write_status(plan.status).await?;
+    announce(job, &before);
+    for pod in plan.release {
+        release(&job.shared, pod).await?;
+    }
+    for pod in plan.terminate {
+        job.delete_pod(pod).await?;
+    }
+    scaled
+}
+
+async fn scale(job: &Workload, plan: &plan::Plan<'_>) -> Result<()> {
+    for pod in &plan.surplus {
+        // Without its finalizer, it doesn't count as a failure.
+        release(&job.shared, pod).await?;
+        job.delete_pod(pod).await?;
+    }
+    for pod in &plan.create {
+        job.create_pod(pod.clone()).await?;
+    }
+    Ok(())
+}
+
+/// Records an event for each condition that has changed.
+fn announce(job: &Workload, before: &Value) {
+    match [before, &job.object].map(|job| condition_true(job, "Suspended")) {
+        [false, true] => job.note("Suspended", "Job suspended"),
+        [true, false] => job.note("Resumed", "Job resumed"),
+        _ => {}
+    }
+    match outcome(&job.object) {
+        Some(end) if end["type"] == "Failed" => job.warn(text(end, "reason"), text(end, "message")),
+        Some(_) => job.note("Completed", "Job completed"),
+        None => {}
+    }
+}
+
+/// Removes the tracking finalizer. Fails if the Pod has changed since it was read.
+async fn release(shared: &Shared, pod: &Value) -> Result<()> {
+    let mut finalizers = object::list(pod, "metadata.finalizers").to_vec();
+    finalizers.retain(|name| name != JOB_FINALIZER);
+    let metadata =
+        json!({"finalizers": finalizers, "resourceVersion": object::resource_version(pod)});
+    claim::patch(shared, &shared.store(&PODS), pod, metadata)
+        .await
+        .map(drop)
+}
+
+/// Releases a Pod that no Job is going to count.
+async fn release_orphan(shared: Arc<Shared>, key: String) -> Result<()> {
+    let jobs = shared.store(&JOBS);
+    jobs.synced().await;
+    let Some(pod) = shared
+        .store(&PODS)
+        .get(&key)
+        .filter(|pod| pod::is_tracked(pod))
+    else {
+        return Ok(());
+    };
+    if let Some(owner) = object::controller_of(&pod) {
+        let key = format!("{}/{}", object::namespace(&pod), text(owner, "name"));
+        let job = jobs
+            .get(&key)
+            .filter(|job| owner["uid"] == object::uid(job));
+        if owner["kind"] != "Job"
+            || job.is_some_and(|job| outcome(&job).is_none() || is_managed_elsewhere(&job))
+        {
+            return Ok(());
+        }
+    }
+    release(&shared, &pod).await
+}
+
+/// Starts the controller for `ttlSecondsAfterFinished`.
+pub fn start_ttl(shared: &Arc<Shared>) {
+    workload::start(shared, "ttl-after-finished-controller", &JOBS, &[], |job| {
+        Box::pin(expire(job))
+    });
+}
+
+fn expires_at(job: &Value) -> Option<i64> {
+    Some(time_at(outcome(job)?, "lastTransitionTime")? + int(job, "spec.ttlSecondsAfterFinished")?)
+}
+
+async fn expire(job: &mut Workload) -> Result<()> {
+    match expires_at(&job.object).filter(|_| !object::deleting(&job.object)) {
+        Some(time) if time > job.now => job.wake_at(time),
+        Some(_) => {
+            // The TTL may have just been extended.
+            let unchanged = json!({"resourceVersion": object::resource_version(&job.object)});
+            let options = json!({"preconditions": unchanged, "propagationPolicy": "Foreground"});
+            let path = JOBS.path(object::namespace(&job.object), object::name(&job.object));
+            job.shared.client.delete_path(&path, &options).await?;
+        }
+        None => {}
+    }
+    Ok(())
+}

@@ -1,0 +1,66 @@
+//! Finishes the deletion of Pods that have no kubelet to do it. Until then, a Job or StatefulSet
+//! may not replace them. (`pkg/controller/podgc`, 1.37.)
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use kube_api::object::{self, text};
+use kube_api::resources::{NODES, PODS};
+use kube_client::{Queue, Result};
+use serde_json::json;
+
+use super::{Shared, deleted_at, finished};
+
+/// How long a missing node gets to register again.
+const QUARANTINE_SECONDS: i64 = 40;
+
+pub fn start(shared: &Arc<Shared>) {
+    let (queue, pods) = (Queue::new(), shared.store(&PODS));
+    let wake = Arc::clone(&queue);
+    pods.on_change(move |_, new| {
+        if let Some(pod) = new.filter(|pod| object::deleting(pod)) {
+            wake.add(object::key(pod));
+        }
+    });
+    let wake = Arc::clone(&queue);
+    shared.store(&NODES).on_change(move |_, new| {
+        if new.is_none() {
+            pods.all().iter().for_each(|pod| wake.add(object::key(pod)));
+        }
+    });
+    let (shared, again) = (Arc::clone(shared), Arc::clone(&queue));
+    kube_client::work("podgc", &queue, 1, move |key| {
+        sync(Arc::clone(&shared), Arc::clone(&again), key)
+    });
+}
+
+async fn sync(shared: Arc<Shared>, queue: Arc<Queue>, key: String) -> Result<()> {
+    let nodes = shared.store(&NODES);
+    nodes.synced().await;
+    let Some(pod) = shared.store(&PODS).get(&key) else {
+        return Ok(());
+    };
+    let node = text(&pod, "spec.nodeName");
+    let Some(deleted) = deleted_at(&pod).filter(|_| nodes.get(node).is_none()) else {
+        return Ok(());
+    };
+    let left = deleted + QUARANTINE_SECONDS - component::now();
+    if !node.is_empty() && left > 0 {
+        queue.add_after(key, Duration::from_secs(left.unsigned_abs()));
+        return Ok(());
+    }
+    let path = PODS.path(object::namespace(&pod), object::name(&pod));
+    let same = json!({"uid": object::uid(&pod)});
+    if !finished(&pod) && !object::list(&pod, "metadata.finalizers").is_empty() {
+        let patch = json!({"metadata": same, "status": {"phase": "Failed"}});
+        shared
+            .client
+            .patch_path(&format!("{path}/status"), &patch)
+            .await?;
+    }
+    if object::int(&pod, "metadata.deletionGracePeriodSeconds") != Some(0) {
+        let options = json!({"gracePeriodSeconds": 0, "preconditions": same});
+        shared.client.delete_path(&path, &options).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,187 @@
+//! Decides a StatefulSet's next steps and its status, without IO.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+
+use kube_api::object::{self, at, deleting, int, text};
+use serde_json::{Value, json};
+
+use crate::history::REVISION_LABEL;
+use crate::rollout::resolve;
+use crate::workload::{BURST, count, set_counts};
+use crate::{active, available, finished};
+
+const PARTITION: &str = "spec.updateStrategy.rollingUpdate.partition";
+
+/// The numbers are ordinals.
+pub enum Step<'a> {
+    Create(i64),
+    /// Bring the Pod's labels and claims up to date.
+    Maintain(i64, &'a Value),
+    Delete(&'a Value),
+}
+
+type ByOrdinal<'a> = BTreeMap<i64, &'a Value>;
+
+/// `None` unless the Pod is named after the set.
+pub fn ordinal(set: &Value, pod: &Value) -> Option<i64> {
+    let (prefix, number) = object::name(pod).rsplit_once('-')?;
+    number.parse().ok().filter(|_| prefix == object::name(set))
+}
+
+/// The ordinals that should exist.
+pub fn ordinals(set: &Value) -> Range<i64> {
+    let start = int(set, "spec.ordinals.start").unwrap_or(0);
+    start..start + replicas(set)
+}
+
+fn replicas(set: &Value) -> i64 {
+    int(set, "spec.replicas").unwrap_or(1)
+}
+
+fn is_rolling(set: &Value) -> bool {
+    text(set, "spec.updateStrategy.type") != "OnDelete"
+}
+
+/// Whether a new Pod gets the current revision instead of the one being rolled out.
+pub fn is_held_back(set: &Value, ordinal: i64) -> bool {
+    let held = int(set, PARTITION).or(int(set, "status.currentReplicas"));
+    is_rolling(set) && ordinal < ordinals(set).start + held.unwrap_or(0)
+}
+
+fn is_available(set: &Value, pod: &Value, now: i64) -> bool {
+    available(pod, int(set, "spec.minReadySeconds").unwrap_or(0), now).is_ok()
+}
+
+/// Fills gaps from the bottom, scales down from the top, and then rolls out the revision `update`.
+/// Unless the policy is `Parallel`, each step waits for the one before it to take effect.
+pub fn steps<'a>(set: &Value, pods: &'a [Arc<Value>], update: &str, now: i64) -> Vec<Step<'a>> {
+    let ordered = text(set, "spec.podManagementPolicy") != "Parallel";
+    let is_up = |pod: &Value| active(pod) && is_available(set, pod, now);
+    let numbered = pods
+        .iter()
+        .filter_map(|pod| Some((ordinal(set, pod)?, pod.as_ref())));
+    let (kept, surplus): (ByOrdinal<'_>, ByOrdinal<'_>) =
+        numbered.partition(|(ordinal, _)| ordinals(set).contains(ordinal));
+    let mut steps = Vec::new();
+    for ordinal in ordinals(set).take(kept.len() + BURST) {
+        let pod = kept.get(&ordinal).copied();
+        match pod {
+            None => steps.push(Step::Create(ordinal)),
+            Some(pod) if finished(pod) && !deleting(pod) => steps.push(Step::Delete(pod)),
+            Some(pod) => steps.push(Step::Maintain(ordinal, pod)),
+        }
+        if ordered && !pod.is_some_and(is_up) {
+            return steps;
+        }
+    }
+
+    steps.extend(
+        surplus
+            .iter()
+            .map(|(&ordinal, pod)| Step::Maintain(ordinal, pod)),
+    );
+    let down = surplus.values().filter(|pod| !is_up(pod)).count();
+    for &pod in surplus.values().rev() {
+        if !deleting(pod) && (!ordered || is_up(pod) || down == 1) {
+            steps.push(Step::Delete(pod));
+        }
+        if ordered {
+            return steps;
+        }
+    }
+
+    let limit = at(set, "spec.updateStrategy.rollingUpdate.maxUnavailable");
+    let down = replicas(set) - count(kept.values().filter(|pod| is_up(pod)));
+    let mut budget = resolve(limit, replicas(set), false).max(1) - down;
+    let first = ordinals(set).start + int(set, PARTITION).unwrap_or(0);
+    for (_, &pod) in kept.range(first..).rev() {
+        let outdated = active(pod) && object::label(pod, REVISION_LABEL) != update;
+        if is_rolling(set) && outdated && (budget > 0 || !is_up(pod)) {
+            budget -= i64::from(is_up(pod));
+            steps.push(Step::Delete(pod));
+        }
+    }
+    steps
+}
+
+/// `current` and `update` name the revisions before and after the rollout.
+pub fn status(set: &Value, pods: &[Arc<Value>], current: &str, update: &str, now: i64) -> Value {
+    let at_revision = |name| {
+        count(
+            pods.iter()
+                .filter(|pod| !deleting(pod) && object::label(pod, REVISION_LABEL) == name),
+        )
+    };
+    let ready = || {
+        pods.iter().filter(|pod| {
+            text(pod, "status.phase") == "Running" && object::condition_true(pod, "Ready")
+        })
+    };
+    let rolled_out = [count(pods), count(ready()), at_revision(update)] == [replicas(set); 3];
+    let current = if rolled_out { update } else { current };
+    let mut status = json!({
+        "availableReplicas": count(ready().filter(|pod| is_available(set, pod, now))),
+        "currentRevision": current,
+        "observedGeneration": at(set, "metadata.generation"),
+        "replicas": pods.len(),
+        "updateRevision": update,
+    });
+    set_counts(
+        &mut status,
+        &[
+            ("currentReplicas", at_revision(current)),
+            ("readyReplicas", count(ready())),
+            ("updatedReplicas", at_revision(update)),
+        ],
+    );
+    object::copy(&set["status"], &mut status, "conditions");
+    status
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::workload::samples::{NOW, pods, with_spec};
+
+    #[test]
+    fn pods_come_and_go_in_order() {
+        const PARALLEL: &str = "podManagementPolicy: Parallel";
+        const TWO: &str = "updateStrategy: {rollingUpdate: {maxUnavailable: 2}}";
+        let parallel_two = format!("{PARALLEL}, {TWO}");
+        #[rustfmt::skip]
+        let table = [
+            ("", "", "+0"),
+            ("", "0 pending", ""),
+            ("", "0, 2 old, 3", "+1"),
+            ("", "0, 1 failed", "-1"),
+            ("minReadySeconds: 5", "0 recent", ""),
+            ("", "0, 1, 2 old, 9, 10", "-10"),
+            ("", "0, 1, 2, 3, 4 deleted", ""),
+            ("", "0, 1, 2, 3, 4 pending", "-4"),
+            ("", "0, 1, 2, 3 pending, 4 pending", ""),
+            ("", "0 old, 1 old, 2", "-1"),
+            // After a rollback, the broken Pod has to be deleted by hand.
+            ("", "0, 1, 2 old pending", ""),
+            (PARALLEL, "0 old, 1, 2 old pending", "-2"),
+            (PARALLEL, "1 old, 3, 4", "+0 +2 -4 -3"),
+            (TWO, "0 old, 1 old, 2 old", "-2 -1"),
+            (TWO, "0 old, 1, 2 pending", ""),
+            (&parallel_two, "0 old, 1 old, 2 pending", "-1"),
+            ("updateStrategy: {type: OnDelete}", "0 old, 1 old, 2 old", ""),
+            ("ordinals: {start: 5}, updateStrategy: {rollingUpdate: {partition: 2}}", "5 old, 6 old, 7", ""),
+        ];
+        for (spec, state, expected) in table {
+            let (set, pods) = (with_spec(&format!("replicas: 3, {spec}")), pods(state));
+            let found = steps(&set, &pods, "new", NOW)
+                .into_iter()
+                .filter_map(|step| match step {
+                    Step::Create(ordinal) => Some(format!("+{ordinal}")),
+                    Step::Delete(pod) => Some(object::name(pod)[1..].to_owned()),
+                    Step::Maintain(..) => None,
+                });
+            assert_eq!(Vec::from_iter(found).join(" "), expected, "{spec}: {state}");
+        }
+    }
+}
