@@ -92,7 +92,8 @@ pub fn page_not_found() -> Answer {
 
 /// A response of JSON.
 pub fn json_response(code: u16, value: &Value) -> Response<Body> {
-    let mut bytes = value.to_string().into_bytes();
+    // kubectl compares the data of a ControllerRevision byte by byte with what Go would write.
+    let mut bytes = go::json::compact(value).into_bytes();
     bytes.push(b'\n');
     let mut response = Response::new(body(bytes));
     *response.status_mut() = StatusCode::from_u16(code).unwrap_or(StatusCode::OK);
