@@ -344,7 +344,7 @@ fn jobs_run_on_a_kubelet_and_deleted_pods_never_get_stuck() {
             podReplacementPolicy: Failed, template: {spec: {restartPolicy: Never,
             containers: [{name: $1, $2}], $3}}}}" | sed '1i ---' | kubectl create -f - >/dev/null
         }
-        job real "$(grep -m1 image: etcd.yaml), command: [etcdctl, version]"
+        job real "$(grep -m1 image: etcd.yaml), command: [etcdctl, version]" 'automountServiceAccountToken: false'
         job simulated 'image: busybox'
         job unpulled 'image: nginx:no-such-tag'
         job unscheduled 'image: busybox' 'nodeSelector: {disk: none}'
