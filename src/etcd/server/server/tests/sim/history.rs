@@ -4,12 +4,12 @@
 //! claim: every revision must be the effect of exactly one request on a sequential model, every
 //! answer must match the model at its revision, and the order must respect real time.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use wire::mvccpb::KeyValue;
 
-use crate::testing::executor::reached;
+use crate::testing::executor::{reached, trace};
 
 /// The sequential model.
 type State = BTreeMap<Bytes, KeyValue>;
@@ -153,6 +153,7 @@ impl History {
             }
         }
         let (mut state, mut ended_leases) = (State::new(), Vec::new());
+        let mut matching = Matching::default();
         for base in 1..=self.watched() {
             let changes = self
                 .changes
@@ -173,12 +174,11 @@ impl History {
                 "linearizability: revision {revision} was given out twice"
             );
             if writers == 0 && !changes.is_empty() {
-                let explains = |operation: &&Operation| {
-                    operation.floor < revision
-                        && operation.request.effect(&state, revision) == changes
-                };
-                if let Some(at) = unanswered.iter().position(explains) {
-                    unanswered.remove(at);
+                let candidates = (0..unanswered.len()).filter(|at| {
+                    unanswered[*at].floor < revision
+                        && unanswered[*at].request.effect(&state, revision) == changes
+                });
+                if matching.add(candidates.collect(), &mut BTreeSet::new()) {
                     reached("unanswered write took effect");
                 } else {
                     ended_leases.push(ended_lease(&state, changes));
@@ -198,6 +198,40 @@ impl History {
         }
         state.into_values().collect()
     }
+}
+
+/// Assigns unanswered operations to revisions, each to at most one. Taking the first that fits isn't
+/// enough: the deletion of a prefix may fit two revisions, and that of a key only the earlier one.
+/// Maps each assigned operation to all that could explain its revision.
+#[derive(Default)]
+struct Matching(BTreeMap<usize, Vec<usize>>);
+
+impl Matching {
+    /// Adds a revision, reassigning earlier ones if necessary; false if no assignment exists.
+    fn add(&mut self, candidates: Vec<usize>, tried: &mut BTreeSet<usize>) -> bool {
+        for &operation in &candidates {
+            let rival = self.0.get(&operation).cloned();
+            if tried.insert(operation) && rival.is_none_or(|rival| self.add(rival, tried)) {
+                trace(format_args!(
+                    "chose {operation} of the unanswered {candidates:?}"
+                ));
+                self.0.insert(operation, candidates);
+                return true;
+            }
+        }
+        false
+    }
+}
+
+#[test]
+fn an_operation_explains_only_one_revision() {
+    let report = crate::testing::executor::run(0, false, async {
+        let mut matching = Matching::default();
+        let added = [vec![0, 1], vec![0], vec![0, 1], vec![]]
+            .map(|candidates| matching.add(candidates, &mut BTreeSet::new()));
+        assert_eq!(added, [true, true, false, false]);
+    });
+    assert_eq!(report.failure, None);
 }
 
 /// A revision that no request made must delete exactly the keys of one lease.
