@@ -119,11 +119,13 @@ fn one_port_serves_tls_and_plain_text() {
 fn peers_connect_over_unix_sockets() {
     let dir = tempfile::tempdir().unwrap();
     let members = [(1, Whose::Ours), (2, Whose::peer())].map(|(n, whose)| {
-let line = format!("--name=m{n} --initial-cluster=m1=unix://localhost:1,m2=unix://localhost:2 \
+        let line = format!(
+            "--name=m{n} --initial-cluster=m1=unix://localhost:1,m2=unix://localhost:2 \
              --listen-peer-urls=unix://localhost:{n} --initial-advertise-peer-urls=unix://localhost:{n} \
-             --listen-client-urls=unix://localhost:1{n} --advertise-client-urls=unix://localhost:1{n} {QUICK}");
-Process::spawn(whose.etcd(), dir.path(), &line)
-});
+             --listen-client-urls=unix://localhost:1{n} --advertise-client-urls=unix://localhost:1{n} {QUICK}"
+        );
+        Process::spawn(whose.etcd(), dir.path(), &line)
+    });
     for member in &members {
         member.await_log("published local member");
     }
@@ -300,4 +302,27 @@ fn the_data_directory_of_a_v2_proxy_is_refused() {
     let mut process = site.spawn(Whose::Ours.etcd(), "");
     process.await_log("belongs to a v2 proxy");
     assert_eq!(process.wait().code(), Some(1));
+}
+
+/// After a crash, the database is ahead of the commit index in the log.
+#[test]
+fn force_new_cluster_after_a_crash_removes_members_from_the_database() {
+    let site = Site::new();
+    let member = site.start(Whose::Ours, "");
+    member.await_log("cluster version is updated");
+    let add = json!({"peerURLs": [url(1)], "isLearner": true});
+    site.client.post("/v3/cluster/member/add", &add).unwrap();
+    site.client.put("a", "1").unwrap();
+    // This commits the database.
+    site.client
+        .post("/v3/maintenance/hash", &json!({}))
+        .unwrap();
+    drop(member);
+    site.start(Whose::Ours, "--force-new-cluster")
+        .signal("TERM");
+    let path = site.dir.path().join("m.etcd/member/snap/db");
+    let db = bolt::Db::open(&path, bolt::Options::default()).unwrap();
+    let tx = db.begin_read().unwrap();
+    let mut members = tx.bucket(b"members").unwrap().unwrap().cursor();
+    assert!(members.first().unwrap().is_some() && members.next().unwrap().is_none());
 }

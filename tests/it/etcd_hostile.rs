@@ -3,7 +3,6 @@
 use std::fs;
 use std::io::{self, ErrorKind, Read as _, Write as _};
 use std::net::{Shutdown, TcpStream};
-use std::time::Duration;
 
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use prost::Message as _;
@@ -11,20 +10,8 @@ use serde_json::json;
 use wire::{etcdserverpb as pb, raftpb};
 
 use crate::etcd_cluster::{PATIENCE, Whose, eventually};
+use crate::etcd_http2::*;
 use crate::etcd_process::{Process, Site, after, get, metric, plain};
-
-const DATA: u8 = 0;
-const HEADERS: u8 = 1;
-const RST_STREAM: u8 = 3;
-const SETTINGS: u8 = 4;
-const PING: u8 = 6;
-const GOAWAY: u8 = 7;
-const WINDOW_UPDATE: u8 = 8;
-const CONTINUATION: u8 = 9;
-const END_STREAM: u8 = 1;
-const END_HEADERS: u8 = 4;
-/// Includes empty settings.
-const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0";
 
 struct Victim {
     process: Process,
@@ -103,17 +90,6 @@ impl Victim {
     }
 }
 
-/// Connects and sends as much as the member takes.
-fn send(port: u16, bytes: &[u8]) -> TcpStream {
-    let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
-    stream
-        .set_write_timeout(Some(Duration::from_secs(10)))
-        .unwrap();
-    let _ = stream.write_all(bytes);
-    stream
-}
-
 /// Stops sending, and waits for the member to close the connection.
 fn finish(mut stream: TcpStream) {
     let _ = stream.shutdown(Shutdown::Write);
@@ -133,70 +109,6 @@ fn status(mut stream: TcpStream) -> String {
     let mut line = [0; 12];
     stream.read_exact(&mut line).unwrap();
     String::from_utf8_lossy(&line[9..]).into()
-}
-
-fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
-    [
-        &(payload.len() as u32).to_be_bytes()[1..],
-        &[kind, flags],
-        &stream.to_be_bytes(),
-        payload,
-    ]
-    .concat()
-}
-
-/// The headers of a gRPC call, as HPACK literals.
-fn headers(stream: u32, flags: u8, method: &str) -> Vec<u8> {
-    let path = format!("/etcdserverpb.{method}");
-    let mut block = Vec::new();
-    for (name, value) in [
-        (":method", "POST"),
-        (":scheme", "http"),
-        (":authority", "a"),
-        (":path", &path),
-        ("content-type", "application/grpc"),
-    ] {
-        block.extend(
-            [
-                &[0, name.len() as u8],
-                name.as_bytes(),
-                &[value.len() as u8],
-                value.as_bytes(),
-            ]
-            .concat(),
-        );
-    }
-    frame(HEADERS, flags, stream, &block)
-}
-
-/// A connection's first bytes, with `count` identical calls.
-fn calls(count: u32, method: &str, request: &[u8]) -> Vec<u8> {
-    let message = [&[0][..], &(request.len() as u32).to_be_bytes(), request].concat();
-    let mut bytes = PREFACE.to_vec();
-    for stream in (1..2 * count).step_by(2) {
-        bytes.extend(headers(stream, END_HEADERS, method));
-        bytes.extend(frame(DATA, END_STREAM, stream, &message));
-    }
-    bytes
-}
-
-/// Skips to the next frame of a kind, and returns its flags and payload. It never opens the
-/// flow control window, so responses stall after 64 KiB.
-fn await_frame(stream: &mut TcpStream, kind: u8) -> (u8, Vec<u8>) {
-    loop {
-        let mut head = [0; 9];
-        stream.read_exact(&mut head).unwrap();
-        let mut payload = vec![0; u32::from_be_bytes([0, head[0], head[1], head[2]]) as usize];
-        stream.read_exact(&mut payload).unwrap();
-        if head[3] == kind {
-            return (head[4], payload);
-        }
-    }
-}
-
-/// Waits until a call ends, which for these clients means an error.
-fn await_refusal(stream: &mut TcpStream) {
-    while await_frame(stream, HEADERS).0 & END_STREAM == 0 {}
 }
 
 #[test]
@@ -271,34 +183,44 @@ fn slow_readers() {
         victim.site.client.put("a", &"x".repeat(100_000)).unwrap();
     }
     victim.assert_survives("unread watches", 120);
-    // More than tokio has blocking threads.
     let mut snapshots = send(victim.port, &calls(600, "Maintenance/Snapshot", b""));
     await_refusal(&mut snapshots);
     victim.assert_survives("unread snapshots", 200);
+    let backup = [calls(1, "Maintenance/Snapshot", b""), open_windows()].concat();
+    await_responses(&mut send(victim.port, &backup), 1);
     victim.site.client.put("b", &"x".repeat(1_000_000)).unwrap();
     let range = pb::RangeRequest {
         key: "b".into(),
         ..Default::default()
     };
-    let mut ranges = send(victim.port, &calls(200, "KV/Range", &range.encode_to_vec()));
-    await_refusal(&mut ranges);
-    // A client that reads gets its budget back.
-    let mut reader = send(
-        victim.port,
-        &[
-            PREFACE,
-            &frame(SETTINGS, 0, 0, &[0, 4, 64, 0, 0, 0]),
-            &frame(WINDOW_UPDATE, 0, 0, &[64, 0, 0, 0]),
-        ]
-        .concat(),
-    );
-    let requests = calls(150, "KV/Range", &range.encode_to_vec()).split_off(PREFACE.len());
-    for request in requests.chunks(requests.len() / 150) {
-        reader.write_all(request).unwrap();
-        let ends = [(); 2].map(|()| await_frame(&mut reader, HEADERS).0 & END_STREAM);
-        assert_eq!(ends, [0, END_STREAM]);
-    }
+    let count = || -> u64 {
+        metric(&victim.site.client, "/metrics", "etcd_mvcc_range_total")
+            .parse()
+            .unwrap()
+    };
+    let before = count();
+    let mut ranges = send(victim.port, &calls(400, "KV/Range", &range.encode_to_vec()));
+    eventually("the ranges", || {
+        (count() >= before + 400)
+            .then_some(())
+            .ok_or_else(String::new)
+    });
     victim.assert_survives("unread ranges", 330);
+    // The client gets them all once it reads.
+    ranges.write_all(&open_windows()).unwrap();
+    await_responses(&mut ranges, 400);
+    drop(ranges);
+    // A transaction can't be repeated, so its response is refused.
+    let txn = pb::TxnRequest {
+        success: vec![pb::RequestOp {
+            request: Some(pb::request_op::Request::RequestRange(range)),
+        }],
+        ..Default::default()
+    };
+    await_refusal(&mut send(
+        victim.port,
+        &calls(140, "KV/Txn", &txn.encode_to_vec()),
+    ));
 }
 
 #[test]
@@ -450,7 +372,7 @@ fn extreme_numbers_in_requests() {
 
 #[test]
 fn invalid_raft_messages() {
-    use raftpb::MessageType::{MsgApp, MsgAppResp, MsgPreVote, MsgProp, MsgSnap, MsgVote};
+    use raftpb::MessageType::*;
     let victim = Victim::new();
     let (id, headers) = victim.identity();
     for (kind, from, term, index) in [
@@ -460,6 +382,7 @@ fn invalid_raft_messages() {
         (MsgApp, 9, 9, 999),
         (MsgVote, 9, u64::MAX, 0),
         (MsgSnap, 9, 9, 999),
+        (MsgHeartbeat, 9, 9, 999),
     ] {
         let entries = vec![raftpb::Entry {
             index: 5000,
@@ -473,6 +396,7 @@ fn invalid_raft_messages() {
             from,
             term,
             index,
+            commit: index,
             entries,
             ..Default::default()
         };

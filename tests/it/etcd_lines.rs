@@ -125,17 +125,27 @@ fn upgrade_and_downgrade(mut makers: [Maker; 3], plan: &Plan<'_>) -> Cluster {
     let (stop, written) = (AtomicBool::new(false), AtomicUsize::new(0));
     let endpoints = [0, 1, 2].map(|at| cluster.endpoint(at));
     let acknowledged = thread::scope(|scope| {
-        let writer =
-            scope.spawn(|| write(0, &endpoints, &stop, &written, Duration::from_millis(4)));
+        let (endpoints, stop, written) = (&endpoints, &stop, &written);
+        let (count, pause) = match std::env::var("KUBEDRILL_UPGRADE_WRITERS") {
+            Ok(count) => (count.parse().expect("a number of writers"), Duration::ZERO),
+            Err(_) => (1, Duration::from_millis(4)),
+        };
+        let writers = Vec::from_iter(
+            (0..count).map(|at| scope.spawn(move || write(at, endpoints, stop, written, pause))),
+        );
         let rolled = panic::catch_unwind(panic::AssertUnwindSafe(|| {
             for line in [V3_6, V3_7, V3_6, V3_5] {
                 makers.rotate_left(1);
-                roll(&mut cluster, line, makers, &written);
+                roll(&mut cluster, line, makers, written);
             }
         }));
         stop.store(true, Ordering::SeqCst);
         rolled.unwrap_or_else(|panic| panic::resume_unwind(panic));
-        writer.join().expect("the writer")
+        Vec::from_iter(
+            writers
+                .into_iter()
+                .flat_map(|writer| writer.join().expect("a writer")),
+        )
     });
     eprintln!("{} acknowledged writes", acknowledged.len());
     (0..3).for_each(|at| expect_all(&cluster, at, &acknowledged));

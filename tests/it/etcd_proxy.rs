@@ -119,7 +119,9 @@ fn the_gateway_takes_turns_and_avoids_dead_members() {
                 .iter()
                 .map(|record| record["msg"].to_string()),
         );
-        log.dedup();
+        // Attempts overlap, so a failed one may be logged after the one that succeeded.
+        let mut known = std::collections::HashSet::new();
+        log.retain(|message| known.insert(message.clone()));
         seen.add_lines("log", log);
         seen
     });

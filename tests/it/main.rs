@@ -17,6 +17,7 @@ mod etcd_features;
 mod etcd_flags;
 mod etcd_health;
 mod etcd_hostile;
+mod etcd_http2;
 mod etcd_lines;
 mod etcd_log;
 mod etcd_metrics;

@@ -11,8 +11,8 @@ use crate::format::{BUCKET_HEADER_BYTES, BucketHeader, Meta};
 use crate::pager::Pager;
 use crate::{Error, Page, Result, error};
 
-/// Buffer size of [`ReadTx::write_to`].
-const COPY_BYTES: usize = 1 << 20;
+/// The size of a part of a copy, unless two pages are larger.
+const COPY_BYTES: usize = 256 << 10;
 
 /// A consistent snapshot of one commit. Its pages can't be reused until it is dropped.
 pub struct ReadTx {
@@ -71,29 +71,34 @@ impl ReadTx {
     /// describe this commit, the second with the previous transaction ID. Returns the bytes
     /// written, always [`ReadTx::size_bytes`].
     pub fn write_to(&self, out: &mut dyn Write) -> Result<u64> {
-        let pager = &self.inner.pager;
-        let failed = |source| pager.io("write the copy", source);
-        let mut page = vec![0; pager.page_size];
-        for id in 0..2 {
+        let mut written = 0;
+        while written < self.size_bytes() {
+            let part = self.copy_part(written)?;
+            out.write_all(&part)
+                .map_err(|source| self.pager().io("write the copy", source))?;
+            written += part.len() as u64;
+        }
+        Ok(written)
+    }
+
+    /// The next part of what [`ReadTx::write_to`] writes; empty at the end. `offset_bytes` is the
+    /// total size of the earlier parts.
+    pub fn copy_part(&self, offset_bytes: u64) -> Result<Vec<u8>> {
+        let page_size = self.pager().page_size;
+        let first = offset_bytes / page_size as u64;
+        let left = self.meta.high_water.saturating_sub(first);
+        let pages = left.min((COPY_BYTES / page_size).max(2) as u64);
+        let mut part = vec![0; pages as usize * page_size];
+        self.pager().read_at(first, &mut part)?;
+        for (id, page) in (first..2).zip(part.chunks_mut(page_size)) {
             page.fill(0);
             let meta = Meta {
                 txid: self.meta.txid.wrapping_sub(id),
                 ..self.meta
             };
-            meta.write(&mut page, id);
-            out.write_all(&page).map_err(failed)?;
+            meta.write(page, id);
         }
-        let step = (COPY_BYTES / pager.page_size).max(1) as u64;
-        let mut buffer = Vec::new();
-        let mut id = 2;
-        while id < self.meta.high_water {
-            let pages = step.min(self.meta.high_water - id);
-            buffer.resize(pages as usize * pager.page_size, 0);
-            pager.read_at(id, &mut buffer)?;
-            out.write_all(&buffer).map_err(failed)?;
-            id += pages;
-        }
-        Ok(self.size_bytes())
+        Ok(part)
     }
 }
 

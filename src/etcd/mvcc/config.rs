@@ -13,6 +13,8 @@ pub type Millis = u64;
 /// The store's configuration. The defaults match etcd 3.5's.
 #[derive(Clone, Debug)]
 pub struct Config {
+    /// Runs long waits for the store's locks. With `None` they simply block.
+    pub block: Option<crate::Block>,
     /// The database size above which writes fail with "database space exceeded". 0 means 2 GiB
     /// (etcd's default), and a negative value means no limit.
     pub quota_bytes: i64,
@@ -35,6 +37,7 @@ pub struct Config {
 impl Default for Config {
     fn default() -> Self {
         Config {
+            block: None,
             quota_bytes: 0,
             min_lease_ttl: 2,
             batch_limit: 0,

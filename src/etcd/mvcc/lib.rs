@@ -28,6 +28,7 @@ mod keep;
 mod key_index;
 mod kv_hash;
 mod lease;
+mod lock;
 mod maintain;
 mod membership;
 mod open;
@@ -55,6 +56,7 @@ pub use config::{Applied, Config, Counts, KvHash, Millis, Response};
 pub use error::{Error, Result};
 pub use kv_hash::hash_db;
 pub use lease::{Renewed, min_lease_ttl};
+pub use lock::Block;
 pub use membership::{
     ConfChanged, Context, Downgrade, Member, Membership, cluster_id, member_from_json, member_id,
     member_to_json,

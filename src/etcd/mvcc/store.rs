@@ -10,6 +10,7 @@ use crate::alarm::Alarms;
 use crate::compaction::Compactions;
 use crate::kv_hash::KvHasher;
 use crate::lease::{Lessor, Renewed};
+use crate::lock::Lock;
 use crate::open::{self, Cluster, Loaded};
 use crate::state::{State, header};
 use crate::tally::Tally;
@@ -28,9 +29,9 @@ pub struct Store {
     pub(crate) config: Config,
     /// Held by whoever writes the database: commits, compaction, defragmentation.
     pub(crate) commits: Mutex<()>,
-    pub(crate) state: RwLock<State>,
-    pub(crate) lessor: Mutex<Lessor>,
-    pub(crate) hub: Mutex<Hub>,
+    pub(crate) state: Lock<State>,
+    pub(crate) lessor: Lock<Lessor>,
+    pub(crate) hub: Lock<Hub>,
     pub(crate) alarms: Mutex<Alarms>,
     pub(crate) cluster: Mutex<Cluster>,
     pub(crate) compactions: Mutex<Compactions>,
@@ -51,9 +52,9 @@ impl Store {
         Ok(Store {
             commits: Mutex::new(()),
             durable: Mutex::new(loaded.state.position),
-            state: RwLock::new(loaded.state),
-            lessor: Mutex::new(loaded.lessor),
-            hub: Mutex::new(Hub::default()),
+            state: Lock::new(loaded.state, config.block),
+            lessor: Lock::new(loaded.lessor, config.block),
+            hub: Lock::new(Hub::default(), config.block),
             alarms: Mutex::new(loaded.alarms),
             cluster: Mutex::new(Cluster {
                 membership: Arc::new(loaded.membership),
@@ -71,8 +72,11 @@ impl Store {
 
     /// Swaps the whole state for that of another database, after a snapshot from the leader. The
     /// old database is closed; its open read transactions stay usable. Watches resume where they
-    /// left off.
-    pub fn restore_from(&self, db: bolt::Db) -> Result<()> {
+    /// left off. `replace` puts the file in place and opens it. No defragmentation runs meanwhile,
+    /// which would rename a copy of the old database over it.
+    pub fn restore_from(&self, replace: &dyn Fn() -> Result<bolt::Db>) -> Result<()> {
+        let _commits = self.commits.lock();
+        let db = replace()?;
         open::prepare(&db)?;
         let Loaded {
             state,
@@ -85,7 +89,6 @@ impl Store {
             conf_state,
         } = open::load(&db, &self.config)?;
         let old = {
-            let _commits = self.commits.lock();
             let mut current = self.state.write();
             *self.lessor.lock() = lessor;
             self.hub.lock().unsync_all(current.revision);

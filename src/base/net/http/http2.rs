@@ -19,6 +19,9 @@ use crate::{BoxFuture, Dialer, Error, ErrorKind, Result};
 
 type ResponseFuture = BoxFuture<'static, Result<Response<Incoming>>>;
 
+/// Each unread response holds up to 2 MiB of this. With hyper's 5 MiB, three would block all others.
+const CONNECTION_WINDOW_BYTES: u32 = 128 << 20;
+
 /// HTTP/2 pings that detect a dead peer.
 #[derive(Debug, Clone, Copy)]
 pub struct Keepalive {
@@ -75,6 +78,7 @@ impl Connection {
         };
         let (sender, driver) = Builder::new(TokioExecutor::new())
             .timer(TokioTimer::new())
+            .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
             .keep_alive_interval(keepalive.interval)
             .keep_alive_timeout(keepalive.timeout)
             .handshake(TokioIo::new(stream))

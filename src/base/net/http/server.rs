@@ -19,6 +19,14 @@ use crate::{BoxFuture, Stream, tls};
 /// How long a client may take to send the headers of a request.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// Requests that a client may cancel before the server has seen them. With h2's default of 20, a
+/// few timeouts during a stall would close the connection, and all its watches.
+const MAX_EARLY_RESETS: usize = 4096;
+const INLINE_STREAM_WINDOW_BYTES: u32 = 512 << 10;
+/// h2 closes a connection whose unread data frames, at 256 bytes each, fill half of its window. A
+/// stream of the smallest gRPC messages must run out of its own window first.
+const INLINE_CONNECTION_WINDOW_BYTES: u32 = 128 * INLINE_STREAM_WINDOW_BYTES;
+
 /// Answers requests.
 pub type Handler =
     Arc<dyn Fn(Request<Incoming>) -> BoxFuture<'static, Response<Body>> + Send + Sync>;
@@ -79,7 +87,13 @@ impl Server {
         let mut http2 = builder.http2();
         http2
             .timer(TokioTimer::new())
+            .max_pending_accept_reset_streams(MAX_EARLY_RESETS)
             .max_concurrent_streams(options.max_concurrent_streams);
+        if self.inline {
+            http2
+                .initial_stream_window_size(INLINE_STREAM_WINDOW_BYTES)
+                .initial_connection_window_size(INLINE_CONNECTION_WINDOW_BYTES);
+        }
         if let Some(Keepalive { interval, timeout }) = options.keepalive {
             http2
                 .keep_alive_interval(interval)

@@ -124,3 +124,19 @@ async fn inline_handlers_run_concurrently_and_respect_a_slow_socket() {
         .await
         .unwrap();
 }
+
+#[tokio::test]
+async fn unread_responses_do_not_block_the_connection() {
+    const SIZE: usize = 3 << 20;
+    let large: Handler = Arc::new(|_| Box::pin(async { Response::new(vec![0; SIZE].into()) }));
+    let (listener, dialer) = listener().await;
+    tokio::spawn(Server::default().listen(listener, None, large));
+    let channel = Channel::new(Box::new(move || dialer.clone()), Keepalive::default());
+    let mut responses = Vec::new();
+    for _ in 0..5 {
+        responses.push(channel.send(request("GET")).await.unwrap());
+    }
+    let last = read(responses.pop().unwrap().into_body(), SIZE);
+    let last = tokio::time::timeout(Duration::from_secs(60), last).await;
+    assert_eq!(last.unwrap().unwrap().len(), SIZE);
+}

@@ -105,7 +105,7 @@ impl Auth {
         &self,
         who: &AuthInfo,
         txn: &pb::TxnRequest,
-        lessor: &parking_lot::Mutex<Lessor>,
+        lessor: &crate::lock::Lock<Lessor>,
     ) -> Result<()> {
         for compare in &txn.compare {
             self.permit_range(who, &compare.key, &compare.range_end)?;

@@ -183,3 +183,31 @@ fn a_broken_disk_is_told_and_takes_nothing_from_readers() {
     };
     assert!(store.apply(3, 1, &compaction, 0).response.is_err());
 }
+
+#[test]
+fn defragmenting_does_not_overwrite_a_snapshot_being_installed() {
+    let (source, bench) = (Bench::new(), Bench::new());
+    source.put("a", "1");
+    let [incoming, path] = ["incoming", "db"].map(|name| bench.dir.path().join(name));
+    let mut file = std::fs::File::create(&incoming).unwrap();
+    source
+        .store
+        .snapshot()
+        .unwrap()
+        .write_to(&mut file)
+        .unwrap();
+    std::thread::scope(|scope| {
+        let replace = || {
+            std::fs::rename(&incoming, &path).unwrap();
+            let db = open_db(&path);
+            scope.spawn(|| bench.store.defragment(&|path| Ok(open_db(path))).unwrap());
+            // Enough for it to finish, if it didn't have to wait.
+            std::thread::sleep(std::time::Duration::from_millis(100));
+            Ok(db)
+        };
+        bench.store.restore_from(&replace).unwrap();
+    });
+    std::fs::copy(&path, &incoming).unwrap();
+    let restarted = Store::open(open_db(&incoming), Config::default()).unwrap();
+    assert_eq!(restarted.revision(), 2);
+}

@@ -266,7 +266,7 @@ fn a_swapped_state_does_not_disturb_watches() {
     let mut file = std::fs::File::create(&copy).unwrap();
     let snapshot = source.store.snapshot().unwrap();
     snapshot.write_to(&mut file).unwrap();
-    bench.store.restore_from(open_db(&copy)).unwrap();
+    bench.store.restore_from(&|| Ok(open_db(&copy))).unwrap();
     assert_eq!(bench.store.revision(), 11);
     assert_eq!(bench.hash_kv(), source.hash_kv());
     let seen = drain(&stream).concat();
@@ -329,6 +329,6 @@ fn a_snapshot_does_not_cancel_an_idle_watch() {
         member.compact_all(3);
     }
     let db = source.store.db.read().clone();
-    bench.store.restore_from(db).unwrap();
+    bench.store.restore_from(&|| Ok(db.clone())).unwrap();
     assert!(drain(&stream).is_empty());
 }

@@ -196,8 +196,12 @@ impl From<Router> for Routes {
 
 impl Routes {
     fn handler(&self, remote: Remote) -> Handler {
+        let backlog = rpc::Backlog::default();
         // One reference count per connection, instead of several that all threads share.
-        let grpc = self.grpc.as_ref().map(rpc::Context::for_connection);
+        let grpc = self
+            .grpc
+            .as_ref()
+            .map(|grpc| grpc.for_connection(backlog.clone()));
         let (grpc, router) = (grpc.map(Arc::new), self.router.clone());
         Arc::new(move |request| {
             let mut request = request.map(axum::body::Body::new);
@@ -210,6 +214,7 @@ impl Routes {
                 return Box::pin(async move { grpc.call(request).await });
             }
             request.extensions_mut().insert(remote.clone());
+            request.extensions_mut().insert(backlog.clone());
             let response = router.clone().oneshot(request);
             Box::pin(async { response.await.unwrap_or_else(|never| match never {}) })
         })

@@ -52,6 +52,8 @@ pub(crate) struct Driver {
     /// Entries up to here were committed before the start. A sole voter that has
     /// applied them needs no election timeout.
     campaign_after: Option<u64>,
+    /// The commit index at startup.
+    initial_commit: u64,
     catchup_entries: u64,
     /// Index of a saved snapshot that the log may be compacted for.
     compactable: u64,
@@ -66,7 +68,7 @@ impl Driver {
         outlets: Outlets,
         catchup_entries: u64,
     ) -> Self {
-        let campaign_after = Some(node.raft.raft_log.committed);
+        let initial_commit = node.raft.raft_log.committed;
         Self {
             node,
             log,
@@ -76,7 +78,8 @@ impl Driver {
             lead: 0,
             election_jitter_ticks: 0,
             handover_ticks: 0,
-            campaign_after,
+            campaign_after: Some(initial_commit),
+            initial_commit,
             catchup_entries,
             compactable: 0,
             broken: None,
@@ -198,13 +201,19 @@ impl Driver {
         if self.must_ignore(message.msg_type) {
             return;
         }
-        // This member has lost entries that it had acknowledged, which would make raft panic.
+        // Raft would panic at a heartbeat that commits entries which this member doesn't have.
         let (last, raft) = (self.node.raft.raft_log.last_index(), &self.node.raft);
         if message.msg_type == lib::MessageType::MsgHeartbeat
             && message.term >= raft.term
             && message.commit > last
         {
-            self.broken = Some(EtcdError::log_lost(message.commit, last));
+            // A log can only be lost while its member is down, and that shows before its next commit.
+            if raft.raft_log.committed == self.initial_commit {
+                self.broken = Some(EtcdError::log_lost(message.commit, last));
+            } else {
+                crate::warn!("raft/node.go:356", "dropped a heartbeat that commits unknown entries",
+                    "from" => format!("{from:x}"), "commit" => message.commit, "last-index" => last);
+            }
             return;
         }
         #[cfg(test)]

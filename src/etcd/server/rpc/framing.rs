@@ -162,6 +162,8 @@ impl Chunk {
     }
 }
 
+pub(super) type Reply = Result<Responses, Status>;
+
 /// The response messages of a call.
 pub(super) enum Responses {
     /// `None` once it has been sent.

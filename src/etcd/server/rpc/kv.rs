@@ -3,35 +3,49 @@
 use tonic::{Request, Response, Status};
 use wire::etcdserverpb::{
     CompactionRequest, CompactionResponse, DeleteRangeRequest, DeleteRangeResponse, PutRequest,
-    PutResponse, RangeRequest, RangeResponse, TxnRequest, TxnResponse, kv_server::Kv,
+    PutResponse, RangeRequest, RangeResponse, TxnRequest, TxnResponse,
 };
 
+use super::framing::{Chunk, Reply, Responses};
 use super::{Context, access::Access, caller, status};
 
-#[tonic::async_trait]
-impl Kv for Context {
-    type RangeStreamStream = super::range_stream::Chunks;
-
-    async fn range_stream(
+impl Context {
+    pub(super) async fn range_stream(
         &self,
         request: Request<RangeRequest>,
-    ) -> Result<Response<Self::RangeStreamStream>, Status> {
+    ) -> Result<Response<super::range_stream::Chunks>, Status> {
         super::range_stream::open(self, request).map(Response::new)
     }
 
-    async fn range(
+    pub(super) async fn range(
         &self,
-        request: Request<RangeRequest>,
+        request: &Request<RangeRequest>,
     ) -> Result<Response<RangeResponse>, Status> {
         self.admit_unary(request.metadata(), request.get_ref().serializable)?;
         self.server
-            .range(&caller(&request), request.into_inner())
+            .range(&caller(request), request.get_ref().clone())
             .await
             .map(Response::new)
             .map_err(|error| status(&error))
     }
 
-    async fn put(&self, request: Request<PutRequest>) -> Result<Response<PutResponse>, Status> {
+    /// If the connection has no room for the response, drops it, waits and reads again.
+    pub(super) async fn range_within_budget(&self, request: Request<RangeRequest>) -> Reply {
+        let mut reservation = None;
+        loop {
+            let mut chunk = Chunk::of(self.range(&request).await?.get_ref())?;
+            chunk.reservation = reservation;
+            match self.backlog.ranges.charge(chunk) {
+                Ok(chunk) => return Ok(Responses::One(Some(chunk))),
+                Err(cost) => reservation = self.backlog.ranges.wait(cost).await,
+            }
+        }
+    }
+
+    pub(super) async fn put(
+        &self,
+        request: Request<PutRequest>,
+    ) -> Result<Response<PutResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
         self.server
             .put(&caller(&request), request.into_inner())
@@ -40,7 +54,7 @@ impl Kv for Context {
             .map_err(|error| status(&error))
     }
 
-    async fn delete_range(
+    pub(super) async fn delete_range(
         &self,
         request: Request<DeleteRangeRequest>,
     ) -> Result<Response<DeleteRangeResponse>, Status> {
@@ -52,7 +66,10 @@ impl Kv for Context {
             .map_err(|error| status(&error))
     }
 
-    async fn txn(&self, request: Request<TxnRequest>) -> Result<Response<TxnResponse>, Status> {
+    pub(super) async fn txn(
+        &self,
+        request: Request<TxnRequest>,
+    ) -> Result<Response<TxnResponse>, Status> {
         self.admit_unary(request.metadata(), false)?;
         self.server
             .txn(&caller(&request), request.into_inner())
@@ -61,7 +78,7 @@ impl Kv for Context {
             .map_err(|error| status(&error))
     }
 
-    async fn compact(
+    pub(super) async fn compact(
         &self,
         request: Request<CompactionRequest>,
     ) -> Result<Response<CompactionResponse>, Status> {

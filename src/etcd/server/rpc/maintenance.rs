@@ -1,8 +1,8 @@
 //! The `etcdserverpb.Maintenance` service.
 
-use std::{io, time::Instant};
+use std::{sync::Arc, time::Instant};
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use sha2::{Digest, Sha256};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
@@ -102,19 +102,19 @@ impl Maintenance for Context {
         // A learner has a whole database too.
         self.admit_stream(request.metadata(), true)?;
         self.admit_admin(&request).await?;
-        // Each stream blocks a thread of the pool that reads also use.
-        static STREAMS: tokio::sync::Semaphore = tokio::sync::Semaphore::const_new(32);
-        let permit = STREAMS
-            .try_acquire()
-            .map_err(|_| status(&EtcdError::TooManyRequests))?;
+        let permit = self.backlog.reserve_snapshot()?;
         let snapshot = self
             .server
             .snapshot()
             .await
             .map_err(|error| status(&error))?;
         let (pieces, stream) = mpsc::channel(BUFFER);
-        tokio::task::spawn_blocking(move || {
-            send_snapshot(&snapshot, pieces);
+        crate::rt::spawn(async move {
+            if let Err(error) = send_snapshot(Arc::new(snapshot), &pieces).await {
+                crate::warn!("v3rpc/maintenance.go:150", "failed to send database snapshot to client", "error" => error);
+                // Send the error, or the client would take the partial snapshot as complete.
+                let _ = pieces.send(Err(Status::unknown(error))).await;
+            }
             drop(permit);
         });
         Ok(Response::new(ReceiverStream::new(stream)))
@@ -170,129 +170,81 @@ impl Context {
     }
 }
 
-/// Streams the database and its SHA-256 in bounded memory. Blocks on a slow client.
-fn send_snapshot(snapshot: &bolt::ReadTx, pieces: Pieces) {
+/// Streams the database and its SHA-256 in bounded memory. A slow client holds no thread.
+async fn send_snapshot(snapshot: Arc<bolt::ReadTx>, pieces: &Pieces) -> Result<(), String> {
     let (total, started) = (snapshot.size_bytes(), Instant::now());
     crate::info!(
         "v3rpc/maintenance.go:130", "sending database snapshot to client",
         "total-bytes" => total, "size" => go::humanize::bytes(total),
     );
-    let version = mvcc::storage_version(snapshot).unwrap_or_default();
-    let mut out = PieceWriter {
-        version: version
-            .filter(|_| etcd_line::since_3_6())
-            .unwrap_or_default(),
-        pieces,
-        buffer: BytesMut::new(),
-        left: total,
-        hash: Sha256::new(),
+    let version = mvcc::storage_version(&snapshot)
+        .unwrap_or_default()
+        .filter(|_| etcd_line::since_3_6())
+        .unwrap_or_default();
+    let send = |blob, remaining_bytes| {
+        pieces.send(Ok(SnapshotResponse {
+            blob,
+            remaining_bytes,
+            version: version.clone(),
+            ..SnapshotResponse::default()
+        }))
     };
-    let written = snapshot
-        .write_to(&mut out)
-        .map_err(|error| error.to_string());
-    if let Err(error) = written.and_then(|_| out.hand_over().map_err(|error| error.to_string())) {
-        crate::warn!("v3rpc/maintenance.go:150", "failed to send database snapshot to client", "error" => error);
-        // Send the error, or the client would take the partial snapshot as complete.
-        let _ = out.pieces.blocking_send(Err(Status::unknown(error)));
-        return;
+    let disconnected = |_| "the client disconnected";
+    let (mut hash, mut sent) = (Sha256::new(), 0);
+    while sent < total {
+        let snapshot = snapshot.clone();
+        let reading = crate::rt::blocking(move || {
+            let part = snapshot
+                .copy_part(sent)
+                .map_err(|error| error.to_string())?;
+            Ok::<_, String>((hash.chain_update(&part), Bytes::from(part)))
+        });
+        let part;
+        (hash, part) = reading.await.map_err(|error| error.to_string())??;
+        for piece in part.chunks(SNAPSHOT_PIECE) {
+            sent += piece.len() as u64;
+            send(part.slice_ref(piece), total - sent)
+                .await
+                .map_err(disconnected)?;
+        }
     }
-    let sum = Bytes::copy_from_slice(&out.hash.finalize());
+    let sum = Bytes::copy_from_slice(&hash.finalize());
     crate::info!(
         "v3rpc/maintenance.go:170", "sending database sha256 checksum to client",
         "total-bytes" => total, "checksum-size" => sum.len(),
     );
-    let last = SnapshotResponse {
-        blob: sum,
-        version: out.version,
-        ..SnapshotResponse::default()
-    };
-    if out.pieces.blocking_send(Ok(last)).is_ok() {
-        measures().backend_snapshot.observe(started.elapsed());
-        crate::info!(
-            "v3rpc/maintenance.go:179", "successfully sent database snapshot to client",
-            "total-bytes" => total, "size" => go::humanize::bytes(total),
-            "took" => go::duration(started.elapsed()),
-        );
-    }
-}
-
-/// Splits the output into 32 KiB chunks.
-struct PieceWriter {
-    /// The storage version; empty before 3.6.
-    version: String,
-    pieces: Pieces,
-    buffer: BytesMut,
-    left: u64,
-    hash: Sha256,
-}
-
-impl PieceWriter {
-    fn hand_over(&mut self) -> io::Result<()> {
-        if self.buffer.is_empty() {
-            return Ok(());
-        }
-        let blob = self.buffer.split().freeze();
-        self.hash.update(&blob);
-        self.left = self.left.saturating_sub(blob.len() as u64);
-        let piece = SnapshotResponse {
-            remaining_bytes: self.left,
-            version: self.version.clone(),
-            blob,
-            ..SnapshotResponse::default()
-        };
-        self.pieces
-            .blocking_send(Ok(piece))
-            .map_err(|_| io::Error::new(io::ErrorKind::BrokenPipe, "the client disconnected"))
-    }
-}
-
-impl io::Write for PieceWriter {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let taken = bytes.len().min(SNAPSHOT_PIECE - self.buffer.len());
-        self.buffer.extend_from_slice(&bytes[..taken]);
-        if self.buffer.len() == SNAPSHOT_PIECE {
-            self.hand_over()?;
-        }
-        Ok(taken)
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
+    send(sum, 0).await.map_err(disconnected)?;
+    measures().backend_snapshot.observe(started.elapsed());
+    crate::info!(
+        "v3rpc/maintenance.go:179", "successfully sent database snapshot to client",
+        "total-bytes" => total, "size" => go::humanize::bytes(total),
+        "took" => go::duration(started.elapsed()),
+    );
+    Ok(())
 }
 
 #[cfg(test)]
 mod tests {
-    use std::io::Write;
-
     use super::*;
 
-    #[test]
-    fn pieces_are_full_and_count_down() {
-        let (pieces, mut queue) = mpsc::channel(16);
-        let total = 2 * SNAPSHOT_PIECE + 5;
-        let mut out = PieceWriter {
-            pieces,
-            buffer: BytesMut::new(),
-            left: total as u64,
-            version: String::new(),
-            hash: Sha256::new(),
-        };
-        for chunk in vec![1_u8; total].chunks(1000) {
-            out.write_all(chunk).expect("room in the queue");
+    #[tokio::test]
+    async fn pieces_are_full_count_down_and_end_with_the_checksum() {
+        let dir = tempfile::tempdir().unwrap();
+        let db = bolt::Db::open(&dir.path().join("db"), bolt::Options::default()).unwrap();
+        let mut tx = db.begin_write().unwrap();
+        tx.create_bucket_if_missing(b"b").unwrap();
+        tx.put(b"b", b"k", &vec![1; 600_000]).unwrap();
+        tx.commit().unwrap();
+        let (snapshot, mut copy) = (Arc::new(db.begin_read().unwrap()), Vec::new());
+        let mut left = snapshot.write_to(&mut copy).unwrap();
+        let (pieces, mut queue) = mpsc::channel(64);
+        send_snapshot(snapshot, &pieces).await.unwrap();
+        let sum = Sha256::digest(&copy);
+        for expected in copy.chunks(SNAPSHOT_PIECE).chain([&sum[..]]) {
+            let piece = queue.try_recv().unwrap().unwrap();
+            left = left.saturating_sub(expected.len() as u64);
+            assert!(piece.blob == expected && piece.remaining_bytes == left);
         }
-        out.hand_over().expect("room in the queue");
-        let mut seen = Vec::new();
-        while let Ok(Ok(piece)) = queue.try_recv() {
-            seen.push((piece.blob.len(), piece.remaining_bytes as usize));
-        }
-        assert_eq!(
-            seen,
-            [
-                (SNAPSHOT_PIECE, SNAPSHOT_PIECE + 5),
-                (SNAPSHOT_PIECE, 5),
-                (5, 0)
-            ]
-        );
+        assert!(queue.is_empty());
     }
 }

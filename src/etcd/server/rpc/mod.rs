@@ -20,6 +20,7 @@ use std::{sync::Arc, time::Duration};
 use parking_lot::RwLock;
 use tonic::{Code, Request, Status, metadata::MetadataMap};
 
+pub(crate) use backlog::Backlog;
 pub(crate) use counts::time_calls;
 
 use crate::{
@@ -42,7 +43,9 @@ pub struct Context {
     request_limit: usize,
     requests: Arc<RequestCounts>,
     serving: health::Serving,
-    backlog: backlog::Backlog,
+    backlog: Backlog,
+    /// Cancelled when watch and keep-alive streams must end.
+    closing: tokio_util::sync::CancellationToken,
 }
 
 /// The counters of requests by kind and the version that the client names, looked
@@ -95,20 +98,26 @@ impl Context {
             election,
         ));
         Self {
+            closing: server.stopping().child_token(),
             server,
             leader_losses,
             watch_progress,
             request_limit,
             requests: Arc::default(),
             serving: health::Serving::new(),
-            backlog: backlog::Backlog::default(),
+            backlog: Backlog::default(),
         }
     }
 
-    /// A clone with its own budget for unread responses.
-    pub(crate) fn for_connection(&self) -> Self {
+    /// Ends all watch and keep-alive streams, so that their connections can close.
+    pub(crate) fn close_streams(&self) {
+        self.closing.cancel();
+    }
+
+    /// A clone that charges unread responses to one connection.
+    pub(crate) fn for_connection(&self, backlog: Backlog) -> Self {
         Self {
-            backlog: backlog::Backlog::default(),
+            backlog,
             ..self.clone()
         }
     }
@@ -145,12 +154,12 @@ impl Context {
 
     /// Completes with an error when the server ends a stream.
     fn interrupted(&self, needs_leader: bool) -> net::BoxFuture<'static, Status> {
-        let (context, stopping) = (self.clone(), self.server.stopping().child_token());
+        let (context, stopping) = (self.clone(), self.closing.child_token());
         Box::pin(async move {
             tokio::select! {
-                    biased;
+                biased;
                 () = stopping.cancelled() => status(&EtcdError::Stopped),
-                    () = context.leader_lost(needs_leader) => status(&EtcdError::NoLeader),
+                () = context.leader_lost(needs_leader) => status(&EtcdError::NoLeader),
             }
         })
     }

@@ -10,19 +10,16 @@ use http::{HeaderValue, header};
 use net::BoxFuture;
 use tonic::{Request, Status, metadata::MetadataMap};
 use wire::{
-    etcdserverpb::{
-        auth_server::Auth, cluster_server::Cluster, kv_server::Kv, maintenance_server::Maintenance,
-    },
+    etcdserverpb::{auth_server::Auth, cluster_server::Cluster, maintenance_server::Maintenance},
     healthpb::health_server::Health,
     v3electionpb::election_server::Election,
     v3lockpb::lock_server::Lock,
 };
 
 use super::counts::{Call, Series};
-use super::framing::{Chunk, Requests, ResponseBody, Responses, decode};
+use super::framing::{Chunk, Reply, Requests, ResponseBody, Responses, decode};
 use super::{Context, watch};
 
-type Reply = Result<Responses, Status>;
 type SingleRequest = fn(&Context, Request<()>, Bytes) -> Result<BoxFuture<'_, Reply>, Status>;
 
 #[derive(Clone, Copy)]
@@ -64,12 +61,15 @@ macro_rules! streaming {
 /// Searched in order, so the frequent methods come first.
 #[rustfmt::skip]
 const METHODS: &[(&str, Handler)] = &[
-    ("/etcdserverpb.KV/Range", unary!(Kv::range)),
-    ("/etcdserverpb.KV/RangeStream", streaming!(Kv::range_stream)),
-    ("/etcdserverpb.KV/Put", unary!(Kv::put)),
-    ("/etcdserverpb.KV/DeleteRange", unary!(Kv::delete_range)),
-    ("/etcdserverpb.KV/Txn", unary!(Kv::txn)),
-    ("/etcdserverpb.KV/Compact", unary!(Kv::compact)),
+    ("/etcdserverpb.KV/Range", Handler::Unary(|context, request, message| {
+        let message = decode(message)?;
+        Ok(Box::pin(context.range_within_budget(request.map(|()| message))))
+    })),
+    ("/etcdserverpb.KV/RangeStream", streaming!(Context::range_stream)),
+    ("/etcdserverpb.KV/Put", unary!(Context::put)),
+    ("/etcdserverpb.KV/DeleteRange", unary!(Context::delete_range)),
+    ("/etcdserverpb.KV/Txn", unary!(Context::txn)),
+    ("/etcdserverpb.KV/Compact", unary!(Context::compact)),
     ("/etcdserverpb.Watch/Watch", Handler::Bidi(watch::open)),
     ("/etcdserverpb.Lease/LeaseGrant", unary!(Context::lease_grant)),
     ("/etcdserverpb.Lease/LeaseRevoke", unary!(Context::lease_revoke)),
@@ -172,16 +172,14 @@ impl Context {
             Request::from_parts(MetadataMap::from_headers(head.headers), head.extensions, ());
         let reply = match METHODS[index].1 {
             Handler::Unary(handler) | Handler::Streaming(handler) => {
-                async { handler(self, request, requests.only().await?)?.await }.await
+                async {
+                    let responses = handler(self, request, requests.only().await?)?.await?;
+                    self.backlog.admit(responses)
+                }
+                .await
             }
             Handler::Bidi(handler) => handler(self, &request, requests),
         };
-        let reply = reply.and_then(|mut responses| {
-            if let Responses::One(Some(chunk)) = &mut responses {
-                chunk.reservation = self.backlog.reserve(chunk.size_bytes())?;
-            }
-            Ok(responses)
-        });
         match reply {
             Ok(responses) => {
                 let mut response = Response::new(Body::new(ResponseBody { responses, call }));

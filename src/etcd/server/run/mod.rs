@@ -236,7 +236,7 @@ fn start(options: &Options) -> ExitCode {
         }
     };
     let code = runtime.block_on(serving::serve(options, initialized));
-    // A blocking read of a client's snapshot must not delay shutdown.
+    // A long read on a blocking thread must not delay shutdown.
     runtime.shutdown_timeout(std::time::Duration::from_secs(1));
     for signal in [SIGINT, SIGTERM] {
         if code == ExitCode::from(128 + signal as u8) {

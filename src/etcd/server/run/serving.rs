@@ -1,5 +1,8 @@
 //! The lifecycle of the member and its listeners (`embed.StartEtcd`, `embed.Etcd.Close`).
 
+#[cfg(test)]
+pub(super) mod harness;
+
 use std::{process::ExitCode, sync::Arc, time::Duration};
 
 use axum::{Router, extract::Request};
@@ -183,6 +186,7 @@ fn fail(options: &Options, initialized: bool, failure: &Failure) -> ExitCode {
 
 /// A running member.
 struct Running {
+    grpc: rpc::Context,
     server: Server,
     network: PeerNetwork,
     clients: (Stop, JoinSet<()>),
@@ -233,6 +237,7 @@ async fn start(options: &Options, ports: Ports) -> Result<Running, Failure> {
     log_urls(options, &server);
     let (stopping, mut removed) = (server.stopping(), network.removed());
     let mut running = Running {
+        grpc: grpc.clone(),
         server: server.clone(),
         network,
         clients,
@@ -424,6 +429,13 @@ async fn finish(options: &Options, mut running: Running, ended: End) -> ExitCode
     // Transfer leadership before stopping, to minimise disruption to clients.
     running.server.transfer_leadership().await;
     running.clients.0.graceful.cancel();
+    running.grpc.close_streams();
+    if running.server.leader() != 0 {
+        // A client can't safely retry a write that is cut off, so let those in flight finish.
+        let closed = async { while running.clients.1.join_next().await.is_some() {} };
+        let limit = Duration::from_millis(options.server.election_ms);
+        let _ = tokio::time::timeout(limit, closed).await;
+    }
     let member = running.server.clone();
     let stopping = tokio::spawn(async move { member.stop().await });
     drain(&mut running.clients.1, &running.clients.0).await;
@@ -447,51 +459,5 @@ async fn drain(tasks: &mut JoinSet<()>, stop: &Stop) {
     if tokio::time::timeout(GRACE, all).await.is_err() {
         stop.now.cancel();
         while tasks.join_next().await.is_some() {}
-    }
-}
-
-/// Runs the same steps in a test, where signals belong to the test runner.
-#[cfg(test)]
-pub(super) struct Harness {
-    options: Options,
-    running: Running,
-}
-
-#[cfg(test)]
-impl Harness {
-    /// On a restart, the ports may briefly be held by a child that another test has forked but not
-    /// yet exec'd.
-    pub(super) async fn start(options: &Options) -> Self {
-        for _ in 0..100 {
-            match Self::try_start(options).await {
-                Ok(running) => {
-                    return Self {
-                        options: options.clone(),
-                        running,
-                    };
-                }
-                Err(failure) if failure.error.ends_with("address already in use") => {
-                    tokio::time::sleep(Duration::from_millis(50)).await;
-                }
-                Err(failure) => panic!("{}: {}", failure.message, failure.error),
-            }
-        }
-        panic!("the ports of the member stay taken");
-    }
-
-    /// The error of a start that must fail.
-    pub(super) async fn refused(options: &Options) -> String {
-        match Self::try_start(options).await {
-            Ok(_) => panic!("it started"),
-            Err(failure) => failure.error,
-        }
-    }
-
-    async fn try_start(options: &Options) -> Result<Running, Failure> {
-        start(options, open(options).await?).await
-    }
-
-    pub(super) async fn stop(self) {
-        finish(&self.options, self.running, End::Signal("terminated", 143)).await;
     }
 }

@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use super::{serving::Harness, *};
+use super::{serving::harness::Harness, *};
 
 use testkit::{free_port, reference};
 

@@ -320,13 +320,18 @@ impl Applier {
             .snapshotter
             .db_path(metadata.index)
             .map_err(|error| trouble("failed to find database snapshot file", &error))?;
-        vfs::fs()
-            .rename(&path, &self.db_path)
-            .map_err(|error| trouble("failed to rename database snapshot file", &error))?;
-        let db = bolt::Db::open(&self.db_path, self.server.0.bolt_options.clone())
-            .map_err(|error| trouble("database file", &error))?;
         crate::info!("etcdserver/server.go:1357", "restoring mvcc store");
-        self.store().restore_from(db.clone())?;
+        let replace = || {
+            vfs::fs().rename(&path, &self.db_path).map_err(|error| {
+                mvcc::Error::Unavailable(format!("failed to rename it: {error}"))
+            })?;
+            let db = bolt::Db::open(&self.db_path, self.server.0.bolt_options.clone())?;
+            *self.server.0.db.lock() = db.clone();
+            Ok(db)
+        };
+        self.store()
+            .restore_from(&replace)
+            .map_err(|error| trouble("database file", &error))?;
         super::bootstrap::log_restored(self.store());
         crate::info!("etcdserver/server.go:1364", "restored mvcc store",
             "consistent-index" => self.store().consistent_index());
@@ -334,7 +339,6 @@ impl Applier {
         if self.store().compaction_pending().is_some() {
             self.server.0.compaction.notify_one();
         }
-        *self.server.0.db.lock() = db;
         let mut membership =
             snapshots::membership(&snapshot).map_err(|error| trouble("its members", &error))?;
         membership.downgrade = self.store().membership().downgrade.clone();

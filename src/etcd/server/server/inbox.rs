@@ -42,7 +42,13 @@ impl RaftInbox for Inbox {
                 crate::warn!("etcdserver/server.go:993", "rejected Raft message from removed member",
                     "local-member-id" => format!("{:x}", inner.identity.member_id),
                     "removed-member-id" => format!("{:x}", message.from));
-                return Err(EtcdError::Removed);
+                return match message.r#type() {
+                    // Another member may have relayed these, and would exit at the error.
+                    MessageType::MsgProp
+                    | MessageType::MsgReadIndex
+                    | MessageType::MsgTransferLeader => Ok(()),
+                    _ => Err(EtcdError::Removed),
+                };
             }
             if message.to != inner.identity.member_id {
                 crate::warn!("etcdserver/server.go:1001", "rejected Raft message to mismatch member",

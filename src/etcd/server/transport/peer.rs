@@ -133,12 +133,10 @@ impl Peer {
     /// Posts a snapshot in the background.
     pub(super) fn send_snapshot(&self, message: Message, db: Box<dyn SnapshotSource>) {
         let (target, cancel) = (self.target.clone(), self.cancel.clone());
-        self.target.shared.runtime.spawn(async move {
-            tokio::select! {
-                () = cancel.cancelled() => {}
-                () = target.send_snapshot(message, db) => {}
-            }
-        });
+        self.target
+            .shared
+            .runtime
+            .spawn(target.send_snapshot(message, db, cancel));
     }
 
     /// Gives the writer of this kind a stream that the peer has dialled.

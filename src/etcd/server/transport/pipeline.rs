@@ -30,6 +30,8 @@ const BUFFER: usize = 64;
 const POST_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long to wait for a peer to accept the next snapshot chunk.
 const SNAPSHOT_STALL: Duration = Duration::from_secs(30);
+/// How many read timeouts a peer may take to save a snapshot; by default, a minute.
+const SNAPSHOT_SYNC_TIMEOUTS: u32 = 12;
 /// Snapshot chunk size in bytes.
 const SNAPSHOT_PIECE: usize = 64 * 1024;
 
@@ -104,7 +106,13 @@ impl Target {
         let url = self.picker.pick();
         let posted = time::timeout(
             POST_TIMEOUT,
-            self.post(&url, "/raft", "application/protobuf", Body::from(bytes)),
+            self.post(
+                &url,
+                "/raft",
+                "application/protobuf",
+                message.from,
+                Body::from(bytes),
+            ),
         );
         match posted.await.unwrap_or_else(|_| Err("i/o timeout".into())) {
             Ok(()) => {
@@ -134,11 +142,13 @@ impl Target {
         }
     }
 
+    /// `origin` is the member that the message comes from, which differs if it is relayed.
     async fn post(
         &self,
         url: &str,
         path: &str,
         content_type: &'static str,
+        origin: u64,
         body: Body,
     ) -> Result<(), String> {
         let mut request = self.shared.request(Method::POST, url, path, body)?;
@@ -147,6 +157,10 @@ impl Target {
             http::HeaderValue::from_static(content_type),
         );
         let answer = self.shared.client.request(request).await?;
+        if answer.status() == StatusCode::FORBIDDEN && origin != self.shared.identity.member_id {
+            // The origin was removed, not this member.
+            return Ok(());
+        }
         self.judge(url, path, answer).await
     }
 
@@ -194,8 +208,50 @@ impl Target {
         }
     }
 
-    /// Posts a snapshot message followed by the db file, and reports the result.
-    pub(super) async fn send_snapshot(self, message: Message, db: Box<dyn SnapshotSource>) {
+    async fn post_snapshot(
+        &self,
+        url: &str,
+        head: BytesMut,
+        db: Box<dyn SnapshotSource>,
+    ) -> Result<(), String> {
+        let (sender, receiver) = mpsc::channel(4);
+        let mut pieces = Pieces {
+            sender,
+            runtime: self.shared.runtime.clone(),
+            buffer: head,
+        };
+        let writer = self.shared.runtime.spawn_blocking(move || {
+            if let Err(error) = db.write_to(&mut pieces).and_then(|_| pieces.hand_over()) {
+                // Fail the request rather than truncate it. The receiver may already be gone.
+                let _ = pieces.sender.blocking_send(Err(error));
+            }
+        });
+        let body = Body::from_stream(ReceiverStream::new(receiver));
+        let own = self.shared.identity.member_id;
+        // If the peer loses power while it syncs the file, nothing ever closes the connection.
+        let unanswered = async {
+            let _ = writer.await;
+            time::sleep(
+                self.shared
+                    .read_timeout
+                    .saturating_mul(SNAPSHOT_SYNC_TIMEOUTS),
+            )
+            .await;
+        };
+        tokio::select! {
+            posted = self.post(url, "/raft/snapshot", "application/octet-stream", own, body) => posted,
+            () = unanswered => Err("i/o timeout".into()),
+        }
+    }
+
+    /// Posts a snapshot message followed by the db file. It reports the result even if it is
+    /// cancelled, because the log isn't compacted until then.
+    pub(super) async fn send_snapshot(
+        self,
+        message: Message,
+        db: Box<dyn SnapshotSource>,
+        cancel: CancellationToken,
+    ) {
         let to = format!("{:x}", self.id);
         let index = message.snapshot.metadata.index;
         let mut head = BytesMut::new();
@@ -215,31 +271,11 @@ impl Target {
         );
         inflight.inc();
         let started = std::time::Instant::now();
-        let (sender, receiver) = mpsc::channel::<Result<Bytes, io::Error>>(4);
-        let runtime = self.shared.runtime.clone();
-        runtime.clone().spawn_blocking(move || {
-            let mut pieces = Pieces {
-                sender,
-                runtime,
-                buffer: head,
-            };
-            let written = db
-                .write_to(&mut pieces)
-                .and_then(|_| io::Write::flush(&mut pieces));
-            if let Err(error) = written {
-                // Fail the request rather than truncate it. The receiver may already be gone.
-                let _ = pieces.sender.blocking_send(Err(error));
-            }
-        });
         let url = self.picker.pick();
-        let posted = self
-            .post(
-                &url,
-                "/raft/snapshot",
-                "application/octet-stream",
-                Body::from_stream(ReceiverStream::new(receiver)),
-            )
-            .await;
+        let posted = cancel
+            .run_until_cancelled(self.post_snapshot(&url, head, db))
+            .await
+            .unwrap_or_else(|| Err("stopped".into()));
         inflight.dec();
         match posted {
             Ok(()) => {

@@ -292,6 +292,17 @@ pub(super) struct PeerReader {
     pub(super) messages: mpsc::Sender<Message>,
 }
 
+/// At shutdown, the task may be dropped before it sees its cancellation.
+impl Drop for PeerReader {
+    fn drop(&mut self) {
+        self.log(
+            "rafthttp/stream.go:442",
+            "stopped stream reader with remote peer",
+            None,
+        );
+    }
+}
+
 impl PeerReader {
     pub(super) async fn run(self, cancel: CancellationToken) {
         self.log(
@@ -303,11 +314,6 @@ impl PeerReader {
             () = cancel.cancelled() => {}
             () = self.dial_forever() => {}
         }
-        self.log(
-            "rafthttp/stream.go:442",
-            "stopped stream reader with remote peer",
-            None,
-        );
     }
 
     async fn dial_forever(&self) {

@@ -39,8 +39,16 @@ impl IncomingSnapshot for File {
 
 impl RaftInbox for Inbox {
     fn process(&self, message: Message) -> BoxFuture<'_, Result<(), EtcdError>> {
+        // Like Google's etcd, whatever the type of the message.
+        let removed = self.is_id_removed(message.from);
         self.messages.lock().push(message);
-        Box::pin(async { Ok(()) })
+        Box::pin(async move {
+            if removed {
+                Err(EtcdError::Removed)
+            } else {
+                Ok(())
+            }
+        })
     }
     fn is_id_removed(&self, id: u64) -> bool {
         self.removed.lock().contains(&id)
@@ -82,6 +90,10 @@ impl Drop for Member {
 }
 
 async fn member(id: u64, cluster_id: u64) -> Member {
+    member_with_timeout(id, cluster_id, Duration::from_secs(5)).await
+}
+
+async fn member_with_timeout(id: u64, cluster_id: u64, read_timeout: Duration) -> Member {
     let any = crate::flags::url::Url::parse("http://127.0.0.1:0").expect("a good URL");
     let listener = bind(&any, Default::default()).await.expect("a free port");
     let url = format!("http://{}", listener.address());
@@ -89,7 +101,7 @@ async fn member(id: u64, cluster_id: u64) -> Member {
         tls: None,
         peer_urls: vec![url.clone()],
         dial_timeout: Duration::from_secs(2),
-        read_timeout: Duration::from_secs(5),
+        read_timeout,
         write_timeout: Duration::from_secs(5),
     });
     let inbox = Arc::new(Inbox::default());
@@ -262,4 +274,40 @@ async fn a_peer_that_comes_back_is_found_again() {
     b.transport.add_peer(1, vec![a.url.clone()]);
     a.transport.update_peer(2, vec![b.url.clone()]);
     until("it is back", || a.transport.active_since(2).is_some()).await;
+}
+
+#[tokio::test]
+async fn relaying_for_a_removed_member_does_not_stop_this_one() {
+    let (a, b) = (member(1, CLUSTER).await, member(2, CLUSTER).await);
+    b.inbox.removed.lock().push(3);
+    a.transport.add_remote(2, vec![b.url.clone()]);
+    // More than are posted at once, so some have been answered when the last arrives.
+    a.transport
+        .send(vec![message(MessageType::MsgProp, 3, 2); 10]);
+    until("all arrive", || b.inbox.messages.lock().len() == 10).await;
+    assert!(!*a.network.removed().borrow());
+    b.inbox.removed.lock().push(1);
+    a.transport.send(vec![message(MessageType::MsgProp, 1, 2)]);
+    until("it is told", || *a.network.removed().borrow()).await;
+}
+
+#[tokio::test]
+async fn removing_a_peer_fails_its_snapshot() {
+    let (a, b) = (member(1, CLUSTER).await, member(2, CLUSTER).await);
+    a.transport.add_peer(2, vec![b.url.clone()]);
+    a.transport
+        .send_snapshot(message(MessageType::MsgSnap, 1, 2), Box::new(Db(vec![0])));
+    a.transport.remove_peer(2);
+    until("raft is told", || *a.inbox.snapshots.lock() == [(2, false)]).await;
+}
+
+#[tokio::test]
+async fn an_unanswered_snapshot_times_out() {
+    let a = member_with_timeout(1, CLUSTER, Duration::from_millis(6)).await;
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    a.transport
+        .add_peer(2, vec![format!("http://{}", silent.local_addr().unwrap())]);
+    a.transport
+        .send_snapshot(message(MessageType::MsgSnap, 1, 2), Box::new(Db(vec![0])));
+    until("raft is told", || *a.inbox.snapshots.lock() == [(2, false)]).await;
 }

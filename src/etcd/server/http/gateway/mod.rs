@@ -215,6 +215,8 @@ impl Gateway {
         request: Request,
     ) -> Result<Response, Failed> {
         let metadata = metadata(request.headers());
+        let backlog = request.extensions().get().cloned().unwrap_or_default();
+        let grpc = self.grpc.for_connection(backlog);
         let secure = request
             .extensions()
             .get::<Remote>()
@@ -256,7 +258,7 @@ impl Gateway {
             .map_err(|error| Failed::invalid(error.to_string()))?;
         call_request.headers_mut().extend(metadata);
         let permit = Arc::clone(&self.streams).acquire_owned().await.ok();
-        let (parts, body) = self.grpc.call(call_request).await.into_parts();
+        let (parts, body) = grpc.call(call_request).await.into_parts();
         if let Some(failed) = Failed::of(&parts.headers) {
             if method.streams_out {
                 return Ok(failed.stream_response());

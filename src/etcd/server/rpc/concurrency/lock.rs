@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use tonic::{Request, Response, Status};
 use wire::{
-    etcdserverpb::{DeleteRangeRequest, TxnRequest, kv_server::Kv},
+    etcdserverpb::{DeleteRangeRequest, TxnRequest},
     v3lockpb::{LockRequest, LockResponse, UnlockRequest, UnlockResponse, lock_server::Lock},
 };
 
@@ -73,7 +73,7 @@ impl Lock for Context {
             key: request.key,
             ..DeleteRangeRequest::default()
         };
-        let deleted = answer(Kv::delete_range(self, caller.request(delete)).await)?;
+        let deleted = answer(self.delete_range(caller.request(delete)).await)?;
         let header = deleted.header;
         Ok(Response::new(UnlockResponse { header }))
     }

@@ -14,7 +14,6 @@ use wire::{
         self as pb, Compare, DeleteRangeRequest, LeaseGrantRequest, PutRequest, RangeRequest,
         RangeResponse, RequestOp, ResponseOp, TxnRequest, TxnResponse, WatchCreateRequest,
         compare::{CompareResult, CompareTarget, TargetUnion},
-        kv_server::Kv,
         range_request::{SortOrder, SortTarget},
         request_op, response_op,
     },
@@ -56,11 +55,11 @@ impl Caller {
     }
 
     async fn range(&self, request: RangeRequest) -> Result<RangeResponse, Status> {
-        answer(Kv::range(&self.context, self.request(request)).await)
+        answer(Box::pin(self.context.range(&self.request(request))).await)
     }
 
     async fn txn(&self, request: TxnRequest) -> Result<TxnResponse, Status> {
-        answer(Kv::txn(&self.context, self.request(request)).await)
+        answer(Box::pin(self.context.txn(self.request(request))).await)
     }
 
     /// The lease of a request; a new one if it names none.
@@ -122,7 +121,7 @@ impl Cleanup {
     async fn now(mut self) {
         if let Some((context, undo)) = self.0.take() {
             // If this fails, the key still expires with its lease.
-            let _ = Kv::txn(&context, Request::new(undo)).await;
+            let _ = Box::pin(context.txn(Request::new(undo))).await;
         }
     }
 }

@@ -74,6 +74,7 @@ impl Backend {
         let store = Store::open(
             db.clone(),
             mvcc::Config {
+                block: Some(|wait| crate::rt::block_in_place(wait)),
                 quota_bytes: quota,
                 min_lease_ttl: mvcc::min_lease_ttl(ticks, config.heartbeat_ms),
                 batch_limit: config.backend_batch_limit,

@@ -81,6 +81,14 @@ pub(super) fn restart(
         backend.store.set_position(index.saturating_sub(1), term);
     }
     if config.force_new_cluster {
+        // The log's commit index is written late, but what the database has applied is committed.
+        let applied = backend.store.durable_index();
+        if entries
+            .iter()
+            .any(|entry| (entry.index, entry.term) == applied)
+        {
+            hard_state.commit = hard_state.commit.max(applied.0);
+        }
         force_alone(
             &mut wal,
             identity.member_id,

@@ -4,7 +4,8 @@ use futures_util::FutureExt as _;
 
 use super::*;
 
-async fn add_second_member(server: &Server) {
+/// After this, a new member proposes nothing by itself.
+async fn await_version(server: &Server) {
     let has_version = async {
         while server.cluster_version().is_none() {
             tokio::time::sleep(Duration::from_millis(5)).await;
@@ -13,6 +14,10 @@ async fn add_second_member(server: &Server) {
     tokio::time::timeout(Duration::from_secs(20), has_version)
         .await
         .unwrap();
+}
+
+async fn add_second_member(server: &Server) {
+    await_version(server).await;
     let add = pb::MemberAddRequest {
         peer_ur_ls: vec![url(1)],
         is_learner: false,
@@ -25,6 +30,7 @@ async fn only_a_sole_voter_reads_without_a_quorum() {
     let home = tempfile::tempdir().unwrap();
     let (_network, servers) = cluster(home.path(), 1).await;
     let server = &servers[0];
+    await_version(server).await;
     put(server, "a", "1").await;
     server.wait_applied().await.unwrap();
     assert!(matches!(
@@ -93,5 +99,67 @@ async fn a_leadership_transfer_neither_loses_nor_repeats_forwarded_puts() {
     );
     moved.unwrap();
     assert_eq!(put(new, "a", "2").await, 62);
+    stop_all(servers).await;
+}
+
+/// Watches are woken with the store locked, so this makes a write last as long as the test wants.
+struct Stall(std::sync::Barrier);
+
+impl Wake for Stall {
+    fn wake(&self) {
+        self.0.wait();
+        self.0.wait();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn reads_that_wait_for_a_slow_write_do_not_stop_raft() {
+    let home = tempfile::tempdir().unwrap();
+    let (_network, servers) = cluster(home.path(), 1).await;
+    let [writer, reader, asker] = [(); 3].map(|()| servers[0].clone());
+    put(&writer, "a", "1").await;
+    let stall = Arc::new(Stall(std::sync::Barrier::new(2)));
+    let watches = writer.watch_stream(stall.clone());
+    let watch = pb::WatchCreateRequest {
+        key: "a".into(),
+        ..Default::default()
+    };
+    watches.create(&watch).unwrap();
+    let delete = pb::DeleteRangeRequest {
+        key: "a".into(),
+        range_end: "b".into(),
+        prev_kv: false,
+    };
+    tokio::spawn(async move { writer.delete_range(&Caller::nobody(), delete).await });
+    stall.0.wait();
+    let (answered, answer) = std::sync::mpsc::channel();
+    let read = tokio::spawn(async move {
+        tokio::spawn(async move { answered.send(asker.raft_status().await.is_ok()) });
+        reader.store().revision()
+    });
+    let answer = answer.recv_timeout(Duration::from_secs(20));
+    stall.0.wait();
+    assert_eq!((answer, read.await.unwrap()), (Ok(true), 3));
+    stop_all(servers).await;
+}
+
+#[tokio::test]
+async fn only_its_own_messages_tell_a_member_that_it_was_removed() {
+    use wire::raftpb::MessageType::{MsgHeartbeatResp, MsgProp, MsgReadIndex};
+    let home = tempfile::tempdir().unwrap();
+    let (_network, servers) = cluster(home.path(), 1).await;
+    let mut membership = Membership::clone(&servers[0].membership());
+    membership.removed.insert(9);
+    servers[0].store().set_membership(membership);
+    let inbox = inbox::Inbox(Arc::downgrade(&servers[0].0));
+    for kind in [MsgProp, MsgReadIndex, MsgHeartbeatResp] {
+        let message = wire::raftpb::Message {
+            r#type: kind.into(),
+            from: 9,
+            ..Default::default()
+        };
+        let is_told = matches!(inbox.process(message).await, Err(EtcdError::Removed));
+        assert_eq!(is_told, kind == MsgHeartbeatResp);
+    }
     stop_all(servers).await;
 }

@@ -141,11 +141,9 @@ impl Port {
             if world(|world| world.links.delivered.insert((self.0, to), sent)) > Some(sent) {
                 reached("message reordered");
             }
-            let origin = message.from;
             // The real transport stops a member when a peer says that it was removed.
             if let Err(EtcdError::Removed) = inbox.process(message).await
                 && let Some(sender) = member(self.0)
-                && sender.server.id() == origin
             {
                 sender.server.fail(EtcdError::Removed);
             }
