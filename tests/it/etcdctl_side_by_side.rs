@@ -397,13 +397,13 @@ fn a_conversation_with_our_own_member_reads_the_same() {
 
 #[test]
 fn dead_ends_are_told_in_the_same_words() {
-    compare("unreachable", |side| {
+    // The size of each side's database depends on when its first commits fell.
+    testkit::compare("etcdctl/unreachable", SIDES, |side| {
         let member = Member::start(&[]);
         let mut context = beside(&member);
         context
             .masks
             .push((format!("tcp/{}", member.client), "tcp/CLIENT"));
-        // The size of each side's database depends on when its first commits fell.
         run_table(DOWN, &context, side, &["--command-timeout=400ms"]).masked(portable)
     });
 }
