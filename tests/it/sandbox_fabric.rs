@@ -537,7 +537,7 @@ fn within_a_node() {
         binds: vec![Bind {
             host_path: "/opt/data".into(),
             mount_path: "/data".into(),
-            read_only: false,
+            ..Bind::default()
         }],
         applets: vec!["etcdctl".to_owned()],
         log: "/var/log/one.log".into(),

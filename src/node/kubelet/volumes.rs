@@ -41,6 +41,7 @@ pub fn binds(pod: &Value, container: &Value) -> Result<Vec<Bind>, String> {
             },
             mount_path: object::text(mount, "mountPath").into(),
             read_only: object::flag(mount, "readOnly"),
+            ..Bind::default()
         });
     }
     Ok(binds)

@@ -229,7 +229,7 @@ fn choose_root_range(own: &[Range], sub: &str) -> Option<Range> {
     range(start + count.saturating_sub(FULL), count.min(FULL))
 }
 
-fn parse_map(text: &str) -> Vec<Range> {
+pub(crate) fn parse_map(text: &str) -> Vec<Range> {
     text.lines()
         .filter_map(|line| {
             let mut numbers = line.split_whitespace().map(str::parse);

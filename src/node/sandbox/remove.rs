@@ -10,7 +10,7 @@ use crate::userns::in_user_namespace;
 
 /// Deletes a directory recursively, without following symlinks. Fixes the permissions of
 /// inaccessible directories first: an overlay's work directory has mode 000.
-pub(crate) fn remove_tree(path: &Path) -> io::Result<()> {
+pub fn remove_tree(path: &Path) -> io::Result<()> {
     match fs::symlink_metadata(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         Err(error) => return Err(error),

@@ -4,13 +4,15 @@ use std::ffi::CString;
 use std::io;
 use std::os::fd::{AsFd as _, AsRawFd, BorrowedFd, FromRawFd, OwnedFd, RawFd};
 use std::os::unix::ffi::OsStrExt;
+use std::os::unix::net::UnixStream;
 use std::path::Path;
 
 use nix::sched::CloneFlags;
 use nix::sys::resource::{Resource, setrlimit};
+use nix::sys::socket::{ControlMessage, ControlMessageOwned, MsgFlags, recvmsg, sendmsg};
 
 /// Converts a system call's return value to a `Result`.
-fn check(answer: i64) -> io::Result<i64> {
+pub(crate) fn check(answer: i64) -> io::Result<i64> {
     if answer < 0 {
         Err(io::Error::last_os_error())
     } else {
@@ -248,4 +250,92 @@ pub(crate) fn reset_signals() {
         let _ = unsafe { signal(which, SigHandler::SigDfl) };
     }
     let _ = SigSet::all().thread_unblock();
+}
+
+/// Sends a zero byte with up to three descriptors.
+pub(crate) fn send_fds(socket: &UnixStream, fds: &[BorrowedFd<'_>]) -> io::Result<()> {
+    let fds: Vec<RawFd> = fds.iter().map(AsRawFd::as_raw_fd).collect();
+    let (data, rights) = ([io::IoSlice::new(&[0])], [ControlMessage::ScmRights(&fds)]);
+    sendmsg::<()>(
+        socket.as_raw_fd(),
+        &data,
+        &rights,
+        MsgFlags::MSG_NOSIGNAL,
+        None,
+    )?;
+    Ok(())
+}
+
+/// Receives what [`send_fds`] sent. Anything else on the socket is the text of an error.
+pub(crate) fn receive_fds(socket: &UnixStream) -> io::Result<Vec<OwnedFd>> {
+    let mut first = [0];
+    let mut data = [io::IoSliceMut::new(&mut first)];
+    let mut space = nix::cmsg_space!([RawFd; 3]);
+    let flags = MsgFlags::MSG_CMSG_CLOEXEC;
+    let message = recvmsg::<()>(socket.as_raw_fd(), &mut data, Some(&mut space), flags)?;
+    if message.bytes == 0 {
+        return Err(io::ErrorKind::UnexpectedEof.into());
+    }
+    let mut fds = Vec::new();
+    if let Some(ControlMessageOwned::ScmRights(numbers)) = message.cmsgs()?.next() {
+        for number in numbers {
+            // SAFETY: the kernel has just given us this descriptor.
+            fds.push(unsafe { OwnedFd::from_raw_fd(number) });
+        }
+    }
+    if first != [0] {
+        return Err(io::Error::other(io::read_to_string(io::Read::chain(
+            &first[..],
+            socket,
+        ))?));
+    }
+    Ok(fds)
+}
+
+/// A detached copy of the mounts at and below `path`. It stays in their peer groups.
+pub(crate) fn clone_mounts(path: &Path) -> io::Result<OwnedFd> {
+    const OPEN_TREE_CLONE: i32 = 1;
+    let path = CString::new(path.as_os_str().as_bytes())?;
+    let flags = OPEN_TREE_CLONE | libc::O_CLOEXEC | libc::AT_RECURSIVE;
+    // SAFETY: the path is a C string that outlives the call.
+    let fd = unsafe { libc::syscall(libc::SYS_open_tree, libc::AT_FDCWD, path.as_ptr(), flags) };
+    // SAFETY: the kernel has just given us this descriptor.
+    Ok(unsafe { OwnedFd::from_raw_fd(check(fd)? as RawFd) })
+}
+
+/// Mounts the result of [`clone_mounts`] on `target`.
+pub(crate) fn attach_mounts(mounts: &OwnedFd, target: &OwnedFd) -> io::Result<()> {
+    const BOTH_PATHS_EMPTY: u32 = 0x44;
+    let (from, to, empty) = (mounts.as_raw_fd(), target.as_raw_fd(), c"".as_ptr());
+    // SAFETY: the descriptors are open, and the paths are static C strings.
+    check(unsafe {
+        libc::syscall(
+            libc::SYS_move_mount,
+            from,
+            empty,
+            to,
+            empty,
+            BOTH_PATHS_EMPTY,
+        )
+    })
+    .map(drop)
+}
+
+/// Makes the mounts at and below `path` read-only. Needs Linux 5.12.
+pub(crate) fn make_mounts_read_only(path: &Path) -> io::Result<()> {
+    let path = CString::new(path.as_os_str().as_bytes())?;
+    // A `struct mount_attr` that sets MOUNT_ATTR_RDONLY.
+    let attributes: [u64; 4] = [1, 0, 0, 0];
+    // SAFETY: the path and the attributes outlive the call, and have the size that we state.
+    check(unsafe {
+        libc::syscall(
+            libc::SYS_mount_setattr,
+            libc::AT_FDCWD,
+            path.as_ptr(),
+            libc::AT_RECURSIVE,
+            attributes.as_ptr(),
+            size_of_val(&attributes),
+        )
+    })
+    .map(drop)
 }

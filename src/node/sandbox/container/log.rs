@@ -30,6 +30,8 @@ impl Lines {
             let full = part.ends_with(b"\n");
             if full {
                 self.pending.pop();
+                // Like containerd, drop the carriage return that a terminal adds.
+                self.pending.pop_if(|byte| *byte == b'\r');
             }
             while self.pending.len() > LONGEST {
                 let rest = self.pending.split_off(LONGEST);
@@ -80,7 +82,7 @@ mod tests {
     #[test]
     fn lines_are_split_and_joined() {
         let (mut log, mut lines) = (Vec::new(), Lines::new("stdout"));
-        lines.push(b"one\ntw", &mut log);
+        lines.push(b"one\r\ntw", &mut log);
         lines.push(b"o\n\nend", &mut log);
         assert_eq!(
             without_times(&log),

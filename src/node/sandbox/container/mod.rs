@@ -1,21 +1,29 @@
-//! A minimal container runtime for the kubelet: runs processes in their own mount and PID
+//! The low-level container runtime: runs processes in their own mount and PID
 //! namespaces. Used from inside a node.
 //!
 //! Each container has a *shim*, a small process that records its log and exit status. As with a
 //! real runtime, the shim outlives its caller, so a restarted kubelet can find its containers with
 //! [`list`] and adopt them with [`Container::open`].
 
+mod child;
+mod control;
+mod launcher;
+mod layers;
+mod limits;
 mod log;
+mod pod;
 mod root;
 mod shim;
+mod spec;
+mod usage;
 
 use std::fs;
 use std::io::{self, Write as _};
 use std::os::fd::{AsFd as _, AsRawFd as _, OwnedFd};
 use std::os::unix::net::UnixStream;
-use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
+use std::time::{Duration, Instant};
 
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use serde::{Deserialize, Serialize};
@@ -25,57 +33,19 @@ use tokio::io::unix::AsyncFd;
 use crate::enter::{self, Target};
 use crate::error::{Context as _, Error, Result};
 use crate::process::Process;
-use crate::spec::{Exec, File};
+use crate::spec::Exec;
 use crate::sys;
-use shim::Report;
 
-pub(crate) use shim::run as run_shim;
-
-/// A container's program, environment and file system.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct ContainerSpec {
-    /// Unique within the node; the kubelet's 64 hexadecimal digits.
-    pub id: String,
-    /// The program, looked up in the container's PATH, and its arguments.
-    pub argv: Vec<String>,
-    /// The environment. PATH, HOSTNAME and HOME are added if they are missing.
-    pub env: Vec<(String, String)>,
-    /// The working directory, created if necessary; empty means `/`.
-    pub cwd: PathBuf,
-    /// Paths on the node to mount into the container, in this order.
-    pub binds: Vec<Bind>,
-    /// The applets to link in its `/usr/local/bin`. The node's replacement binaries take
-    /// precedence.
-    pub applets: Vec<String>,
-    /// Additional files, such as `/etc/hosts` or a mounted Secret.
-    pub files: Vec<File>,
-    /// The file to append the log to, in CRI format. Its directory must exist. Empty means no log.
-    pub log: PathBuf,
-    /// The user to run as; 0 is the node's root.
-    pub uid: u32,
-    /// The group.
-    pub gid: u32,
-    /// Its host name; the node's if `None` (as with `hostNetwork`).
-    pub hostname: Option<String>,
-    /// Whether it shares the node's PID namespace (`hostPID`).
-    pub host_pid: bool,
-    /// Whether it shares the node's IPC namespace (`hostIPC`).
-    pub host_ipc: bool,
-    /// Whether its own root is read-only (`readOnlyRootFilesystem`).
-    pub read_only_root: bool,
-}
-
-/// A bind mount from the node into a container.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Bind {
-    /// The absolute path on the node, which must exist. The kubelet checks a hostPath's `type`.
-    pub host_path: PathBuf,
-    /// The absolute path in the container, created if necessary.
-    pub mount_path: PathBuf,
-    /// Whether the container may only read it.
-    pub read_only: bool,
-}
+pub use crate::confine::{Confinement, Seccomp, SeccompAction, highest_id};
+pub use crate::remove::remove_tree;
+pub use control::Attachment;
+pub use launcher::Launcher;
+pub(crate) use launcher::run as run_shim;
+pub use layers::read_in_image;
+pub use limits::{Limits, delegated_cgroup};
+pub use pod::PodNamespaces;
+pub use spec::{Bind, ContainerSpec, ImageRoot, Propagation};
+pub use usage::{Processes, Usage};
 
 /// How a container ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -86,6 +56,9 @@ pub struct Exited {
     pub signal: Option<i32>,
     /// When, in nanoseconds since 1970.
     pub at_unix_nanos: i128,
+    /// Whether it was killed for exceeding its memory limit.
+    #[serde(default)]
+    pub oom_killed: bool,
 }
 
 /// A started container, running or ended.
@@ -110,7 +83,7 @@ struct Files {
 }
 
 impl Files {
-    fn of(id: &str) -> Result<Files> {
+    fn of(parent: &Path, id: &str) -> Result<Files> {
         let plain = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.');
         if id.is_empty() || id.len() > 128 || !id.bytes().all(plain) || id.starts_with('.') {
             return Err(Error::Spec(format!(
@@ -119,7 +92,7 @@ impl Files {
         }
         Ok(Files {
             id: id.to_owned(),
-            dir: state_dir().join(id),
+            dir: parent.join(id),
         })
     }
 
@@ -143,6 +116,23 @@ impl Files {
         let temporary = self.dir.join(format!("{name}.new"));
         fs::write(&temporary, bytes).with_context(what)?;
         fs::rename(&temporary, self.dir.join(name)).with_context(what)
+    }
+
+    fn remove(&self) -> Result<()> {
+        if let Ok(ContainerSpec {
+            cgroup: Some(cgroup),
+            ..
+        }) = self.spec()
+        {
+            // A failed start may not have created it.
+            let _ = fs::remove_dir(cgroup);
+        }
+        match fs::remove_dir_all(&self.dir) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => {
+                Err(error).with_context(|| format!("remove container {}", self.id))
+            }
+            _ => Ok(()),
+        }
     }
 
     fn spec(&self) -> Result<ContainerSpec> {
@@ -176,21 +166,27 @@ impl Container {
     /// [`Error::Exec`] if the program can't be executed; otherwise the setup step that failed. A
     /// failed start leaves nothing behind except the log.
     pub fn start(spec: &ContainerSpec) -> Result<Container> {
-        let files = Files::of(&spec.id)?;
+        Self::start_in(state_dir(), spec, &launcher::launch_once)
+    }
+
+    fn start_in(
+        dir: &Path,
+        spec: &ContainerSpec,
+        launch: &dyn Fn(&Files) -> Result<()>,
+    ) -> Result<Container> {
+        let files = Files::of(dir, &spec.id)?;
         if spec.argv.is_empty() {
             return Err(Error::Spec(format!("container {} has no command", spec.id)));
         }
-        fs::create_dir_all(state_dir()).context("create the containers' state directory")?;
+        fs::create_dir_all(dir).context("create the containers' state directory")?;
         fs::create_dir(&files.dir)
             .and_then(|()| fs::create_dir(files.root()))
             .with_context(|| format!("create the state of container {}", spec.id))?;
-        let outcome = files
-            .write("spec.json", spec)
-            .and_then(|()| launch(&spec.id));
+        let outcome = files.write("spec.json", spec).and_then(|()| launch(&files));
         match outcome.and_then(|()| files.running()) {
             Ok(running) => Ok(Container { files, running }),
             Err(error) => {
-                let _ = fs::remove_dir_all(&files.dir);
+                let _ = files.remove();
                 Err(error)
             }
         }
@@ -198,7 +194,11 @@ impl Container {
 
     /// Opens a container that another process on the node started.
     pub fn open(id: &str) -> Result<Container> {
-        let files = Files::of(id)?;
+        Self::open_in(state_dir(), id)
+    }
+
+    fn open_in(dir: &Path, id: &str) -> Result<Container> {
+        let files = Files::of(dir, id)?;
         let running = files.running()?;
         Ok(Container { files, running })
     }
@@ -234,6 +234,7 @@ impl Container {
             code: 137,
             signal: Some(libc::SIGKILL),
             at_unix_nanos: jiff::Timestamp::now().as_nanosecond(),
+            oom_killed: false,
         })))
     }
 
@@ -259,7 +260,7 @@ impl Container {
     }
 
     /// Signals the main process, unless it has exited. When that process dies, so do all others in
-    /// the container, except with `host_pid`.
+    /// the container.
     pub fn signal(&self, signal: i32) -> Result<()> {
         let Some(init) = self.running.init else {
             return Ok(());
@@ -295,22 +296,42 @@ impl Container {
     /// Streams and exit status work as for [`crate::Fabric::command`]. If `exec.tty` is set and
     /// standard input isn't a terminal, use [`Container::exec_with_window`] to set the size.
     pub fn exec(&self, exec: &Exec) -> Result<Command> {
-        self.exec_request(exec, None)
+        self.exec_request(exec, None, None)
     }
 
     /// Like [`Container::exec`] with a terminal, and also returns a handle to resize it.
     pub fn exec_with_window(&self, exec: &Exec) -> Result<(Command, Window)> {
+        self.exec_on_terminal(exec, None)
+    }
+
+    /// Like [`Container::exec`], but if the program can't be executed, the reason goes to `failure`
+    /// instead of standard error. There is a window if `exec.tty` is set.
+    pub fn exec_checked(&self, exec: &Exec, failure: OwnedFd) -> Result<(Command, Option<Window>)> {
+        if !exec.tty {
+            return Ok((self.exec_request(exec, None, Some(failure))?, None));
+        }
+        let (command, window) = self.exec_on_terminal(exec, Some(failure))?;
+        Ok((command, Some(window)))
+    }
+
+    fn exec_on_terminal(&self, exec: &Exec, failure: Option<OwnedFd>) -> Result<(Command, Window)> {
         let (ours, theirs) = UnixStream::pair().context("create a socket")?;
+        ours.set_nonblocking(true).context("create a socket")?;
         let exec = Exec {
             tty: true,
             ..exec.clone()
         };
-        let mut command = self.exec_request(&exec, Some(theirs.as_raw_fd()))?;
+        let mut command = self.exec_request(&exec, Some(theirs.as_raw_fd()), failure)?;
         sys::pass_to_child(&mut command, theirs.into());
         Ok((command, Window { ours }))
     }
 
-    fn exec_request(&self, exec: &Exec, window: Option<i32>) -> Result<Command> {
+    fn exec_request(
+        &self,
+        exec: &Exec,
+        window: Option<i32>,
+        failure: Option<OwnedFd>,
+    ) -> Result<Command> {
         let spec = self.spec()?;
         let init = self
             .running
@@ -325,34 +346,50 @@ impl Container {
             pid: init,
             env: spec.environment(),
             cwd: spec.cwd,
+            confined: spec
+                .confinement
+                .map(|confinement| (spec.uid, spec.gid, confinement)),
+            cgroup: spec.cgroup,
+            failure: failure.as_ref().map(|fd| fd.as_raw_fd()),
         };
-        enter::command(
+        let mut command = enter::command(
             Path::new(crate::paths::PROGRAM),
             &enter::Request {
                 target,
                 exec,
                 window,
             },
-        )
+        )?;
+        if let Some(failure) = failure {
+            sys::pass_to_child(&mut command, failure);
+        }
+        Ok(command)
+    }
+
+    /// Blocks until the container has exited, or for at most `limit`.
+    pub fn wait_for(&self, limit: Duration) {
+        let start = Instant::now();
+        if let Some(shim) = self.running.shim
+            && let Ok(pidfd) = sys::pidfd_open(shim.pid)
+        {
+            while shim.is_alive()
+                && let Some(left) = limit.checked_sub(start.elapsed())
+            {
+                let mut fds = [PollFd::new(pidfd.as_fd(), PollFlags::POLLIN)];
+                let _ = poll(
+                    &mut fds,
+                    PollTimeout::try_from(left).unwrap_or(PollTimeout::MAX),
+                );
+            }
+        }
     }
 
     /// Deletes the container's state but keeps its log. If it is still running, kills it and blocks
     /// until it has exited.
     pub fn remove(self) -> Result<()> {
         self.signal(libc::SIGKILL)?;
-        if let Some(shim) = self.running.shim
-            && let Ok(pidfd) = sys::pidfd_open(shim.pid)
-            && shim.is_alive()
-        {
-            let mut fds = [PollFd::new(pidfd.as_fd(), PollFlags::POLLIN)];
-            let _ = poll(&mut fds, PollTimeout::from(5000u16));
-        }
-        match fs::remove_dir_all(&self.files.dir) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                Err(error).with_context(|| format!("remove container {}", self.files.id))
-            }
-            _ => Ok(()),
-        }
+        self.wait_for(Duration::from_secs(5));
+        self.files.remove()
     }
 }
 
@@ -373,28 +410,6 @@ fn watch(pidfd: OwnedFd) -> io::Result<AsyncFd<OwnedFd>> {
     // SAFETY: the `AsyncFd` owns the descriptor, so it stays open and unchanged while registered.
     let watched = unsafe { AsyncFd::register_with_interest(pidfd, Interest::READABLE) };
     Ok(watched?)
-}
-
-fn launch(id: &str) -> Result<()> {
-    let output = Command::new(crate::paths::PROGRAM)
-        .arg0("kubedrill")
-        .args(["sandbox-container", id])
-        .stdin(Stdio::null())
-        .output()
-        .context("start a container's shim")?;
-    let text = String::from_utf8_lossy(&output.stdout);
-    match serde_json::from_str(text.trim()) {
-        Ok(Report::Started) => Ok(()),
-        Ok(Report::Exec(argv0, reason)) => Err(Error::Exec { argv0, reason }),
-        Ok(Report::Failed(text)) => Err(Error::Child(text)),
-        Err(_) => {
-            let words = String::from_utf8_lossy(&output.stderr);
-            Err(Error::Child(format!(
-                "a container's shim failed: {}",
-                words.trim()
-            )))
-        }
-    }
 }
 
 /// Sets the size of a terminal that a command runs on. Spawn that command
@@ -427,6 +442,11 @@ pub fn list() -> Result<Vec<String>> {
         .collect();
     ids.sort();
     Ok(ids)
+}
+
+/// The path of kubedrill on a node; `None` if this process isn't on one.
+pub fn node_program() -> Option<&'static Path> {
+    Some(Path::new(crate::paths::PROGRAM)).filter(|path| path.exists())
 }
 
 /// The containers' state directory on a node. It doesn't survive a reboot.
@@ -469,8 +489,8 @@ mod tests {
     #[test]
     fn ids_stay_within_their_directory() {
         for id in ["", ".", "..", "a/b", ".hidden", "a b"] {
-            assert!(Files::of(id).is_err(), "{id:?}");
+            assert!(Files::of(state_dir(), id).is_err(), "{id:?}");
         }
-        assert!(Files::of("0a-b_c.1").is_ok());
+        assert!(Files::of(state_dir(), "0a-b_c.1").is_ok());
     }
 }

@@ -1,16 +1,17 @@
-//! A container's file system: a tmpfs root, the node's `/usr` read-only, and its bind mounts.
+//! A container's file system: its root, the kernel's file systems and its bind mounts.
 
 use std::fs;
 use std::os::fd::OwnedFd;
 use std::os::unix::fs::symlink;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use nix::unistd::{chdir, pivot_root};
 
-use super::ContainerSpec;
+use super::{Bind, ContainerSpec, Propagation, layers};
 use crate::error::{Context as _, Result};
 use crate::node::{self, bind, ensure_dir, ensure_target, path_of, remount_bind};
+use crate::sys;
 
 /// Files of the node's `/etc` that programs need to run at all.
 const ETC: [&str; 12] = [
@@ -28,21 +29,56 @@ const ETC: [&str; 12] = [
     "os-release",
 ];
 
+pub(super) const PLAIN: MsFlags = MsFlags::MS_NOSUID.union(MsFlags::MS_NODEV);
+
 const DEVICES: [&str; 6] = ["null", "zero", "full", "random", "urandom", "tty"];
 
 /// Builds the file system in the empty directory `root` and pivots into it. Runs in the container's
 /// namespaces as the node's root user.
 pub(super) fn enter(spec: &ContainerSpec, root: &Path) -> Result<()> {
-    let private = MsFlags::MS_REC | MsFlags::MS_PRIVATE;
-    mount(None::<&str>, "/", None::<&str>, private, None::<&str>)
-        .context("make the container's mounts private")?;
     let sources = spec
         .binds
         .iter()
-        .map(|wanted| node::open_path(&wanted.host_path))
+        .map(open_source)
         .collect::<Result<Vec<_>>>()?;
-    let plain = MsFlags::MS_NOSUID | MsFlags::MS_NODEV;
-    new("tmpfs", root, plain, "mode=755,size=1g")?;
+    set_propagation(Path::new("/"), MsFlags::MS_PRIVATE)?;
+    let mut writable = vec![PathBuf::from("/")];
+    match &spec.image {
+        Some(image) => writable.extend(layers::mount(spec, image, root)?),
+        None => without_image(spec, root)?,
+    }
+    // Opened now, because a volume may cover them.
+    let writable = writable
+        .iter()
+        .map(|path| ensure_target(root, path, true))
+        .collect::<Result<Vec<_>>>()?;
+    kernel_file_systems(spec, root)?;
+    for (wanted, source) in spec.binds.iter().zip(&sources) {
+        bind_in(root, source, wanted)?;
+    }
+    drop(sources);
+    chdir(root).context("enter the container's root")?;
+    pivot_root(".", ".").context("change to the container's root")?;
+    umount2(".", MntFlags::MNT_DETACH).context("detach the node's file system")?;
+    chdir("/").context("enter the container's root")?;
+    for file in &spec.files {
+        node::put(file)?;
+    }
+    if !spec.cwd.as_os_str().is_empty() {
+        fs::create_dir_all(&spec.cwd)
+            .with_context(|| format!("create the working directory {}", spec.cwd.display()))?;
+    }
+    if spec.read_only_root {
+        for mount in &writable {
+            remount_bind(&path_of(mount), libc::MS_RDONLY)?;
+        }
+    }
+    restrict_paths(spec)
+}
+
+/// A tmpfs with the node's `/usr`, read-only.
+fn without_image(spec: &ContainerSpec, root: &Path) -> Result<()> {
+    new("tmpfs", root, PLAIN, "mode=755,size=1g")?;
     for (name, mode) in [
         ("dev", 0o755),
         ("etc", 0o755),
@@ -62,54 +98,94 @@ pub(super) fn enter(spec: &ContainerSpec, root: &Path) -> Result<()> {
     }
     symlink("/run", root.join("var/run")).context("link /var/run")?;
     usr(spec, root)?;
-    etc(root)?;
+    etc(root)
+}
+
+fn kernel_file_systems(spec: &ContainerSpec, root: &Path) -> Result<()> {
+    // This replaces symlinks, with which an image could redirect the mounts.
+    for name in ["dev", "proc", "sys"] {
+        ensure_dir(&root.join(name), 0o755)?;
+    }
     dev(spec, root)?;
-    let proc = root.join("proc");
+    let flags = PLAIN | MsFlags::MS_NOEXEC;
     if spec.host_pid {
-        bind(Path::new("/proc"), &proc, true)?;
+        bind(Path::new("/proc"), &root.join("proc"), true)?;
     } else {
-        new("proc", &proc, plain | MsFlags::MS_NOEXEC, "")?;
+        new("proc", &root.join("proc"), flags, "")?;
     }
-    bind(Path::new("/sys"), &root.join("sys"), true)?;
-    for (wanted, source) in spec.binds.iter().zip(&sources) {
-        bind_in(root, source, &wanted.mount_path, wanted.read_only)?;
-    }
-    drop(sources);
-    chdir(root).context("enter the container's root")?;
-    pivot_root(".", ".").context("change to the container's root")?;
-    umount2(".", MntFlags::MNT_DETACH).context("detach the node's file system")?;
-    chdir("/").context("enter the container's root")?;
-    for file in &spec.files {
-        node::put(file)?;
-    }
-    if !spec.cwd.as_os_str().is_empty() {
-        fs::create_dir_all(&spec.cwd)
-            .with_context(|| format!("create the working directory {}", spec.cwd.display()))?;
-    }
-    if spec.read_only_root {
-        remount_bind(Path::new("/"), libc::MS_RDONLY)?;
+    // A new sysfs shows the Pod's interfaces, but a host that is a container may forbid it.
+    let sys = root.join("sys");
+    if spec.pod.is_none() || new("sysfs", &sys, flags | MsFlags::MS_RDONLY, "").is_err() {
+        bind(Path::new("/sys"), &sys, true)?;
     }
     Ok(())
 }
 
-fn new(kind: &str, target: &Path, flags: MsFlags, data: &str) -> Result<()> {
+/// Applies the read-only and masked paths. Runs after `pivot_root`.
+fn restrict_paths(spec: &ContainerSpec) -> Result<()> {
+    for path in spec.read_only_paths.iter().filter(|path| path.exists()) {
+        bind(path, path, true)?;
+        remount_bind(path, libc::MS_RDONLY)?;
+    }
+    for path in spec.masked_paths.iter().filter(|path| path.exists()) {
+        if path.is_dir() {
+            new("tmpfs", path, MsFlags::MS_RDONLY, "")?;
+        } else {
+            bind(Path::new("/dev/null"), path, false)?;
+        }
+    }
+    Ok(())
+}
+
+fn set_propagation(path: &Path, kind: MsFlags) -> Result<()> {
+    mount(
+        None::<&str>,
+        path,
+        None::<&str>,
+        MsFlags::MS_REC | kind,
+        None::<&str>,
+    )
+    .with_context(|| format!("set the mount propagation of {}", path.display()))
+}
+
+/// Opens the source of a bind mount. One that propagates is copied while it still has its peers.
+fn open_source(wanted: &Bind) -> Result<OwnedFd> {
+    let path = &wanted.host_path;
+    match wanted.propagation {
+        Propagation::Private => node::open_path(path),
+        _ => sys::clone_mounts(path).with_context(|| format!("open {}", path.display())),
+    }
+}
+
+pub(super) fn new(kind: &str, target: &Path, flags: MsFlags, data: &str) -> Result<()> {
     let data = (!data.is_empty()).then_some(data);
     mount(Some(kind), target, Some(kind), flags, data)
         .with_context(|| format!("mount {kind} on {}", target.display()))
 }
 
 /// Binds an opened source to a path below `root`.
-fn bind_in(root: &Path, source: &OwnedFd, path: &Path, read_only: bool) -> Result<()> {
+pub(super) fn bind_in(root: &Path, source: &OwnedFd, wanted: &Bind) -> Result<()> {
+    let path = &wanted.mount_path;
+    let what = || format!("mount {}", path.display());
     let directory = fs::metadata(path_of(source)).is_ok_and(|found| found.is_dir());
     let target = ensure_target(root, path, directory)?;
     let place = fs::read_link(path_of(&target)).context("find the mount's target")?;
-    bind(&path_of(source), &path_of(&target), true)?;
-    let extra = if read_only { libc::MS_RDONLY } else { 0 };
+    match wanted.propagation {
+        Propagation::Private => bind(&path_of(source), &path_of(&target), true)?,
+        _ => sys::attach_mounts(source, &target).with_context(what)?,
+    }
+    if wanted.propagation == Propagation::Slave {
+        set_propagation(&place, MsFlags::MS_SLAVE)?;
+    }
+    if wanted.recursive_read_only {
+        sys::make_mounts_read_only(&place).with_context(what)?;
+    }
+    let extra = if wanted.read_only { libc::MS_RDONLY } else { 0 };
     remount_bind(&place, extra | libc::MS_NOSUID | libc::MS_NODEV)
 }
 
-/// The node's `/usr`, read-only, with the container's own `/usr/local/bin`.
-fn usr(spec: &ContainerSpec, root: &Path) -> Result<()> {
+/// Gives `root` the node's `/bin`, `/lib` and so on, which are usually links into `/usr`.
+pub(super) fn top_level_links(root: &Path) -> Result<()> {
     for name in [
         "bin", "sbin", "lib", "lib32", "lib64", "libx32", "nix", "gnu",
     ] {
@@ -126,6 +202,12 @@ fn usr(spec: &ContainerSpec, root: &Path) -> Result<()> {
             bind(&path, &own, true)?;
         }
     }
+    Ok(())
+}
+
+/// The node's `/usr`, read-only, with the container's own `/usr/local/bin`.
+fn usr(spec: &ContainerSpec, root: &Path) -> Result<()> {
+    top_level_links(root)?;
     let usr = root.join("usr");
     bind(Path::new("/usr"), &usr, true)?;
     let bin = usr.join("local/bin");
@@ -182,9 +264,21 @@ fn dev(spec: &ContainerSpec, root: &Path) -> Result<()> {
     ensure_dir(&shm, 0o1777)?;
     if spec.host_ipc {
         bind(Path::new("/dev/shm"), &shm, false)?;
+    } else if let Some(pod) = &spec.pod {
+        bind(&pod.shared_memory(), &shm, false)?;
     } else {
         let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV;
         new("tmpfs", &shm, flags, "mode=1777,size=64m")?;
+    }
+    if spec.pod.is_some() {
+        ensure_dir(&own.join("mqueue"), 0o755)?;
+        // The kernel may have been built without message queues.
+        let _ = new(
+            "mqueue",
+            &own.join("mqueue"),
+            PLAIN | MsFlags::MS_NOEXEC,
+            "",
+        );
     }
     for (link, target) in [
         ("ptmx", "pts/ptmx"),

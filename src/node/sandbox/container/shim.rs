@@ -1,29 +1,29 @@
-//! The shim, `sandbox-container ID`: starts one container and records its log and exit status. It
-//! outlives its caller.
+//! The shim: starts one container, records its log and exit status, serves attached clients and
+//! enforces its memory limit. It outlives its caller.
 
-use std::ffi::OsString;
 use std::fs;
-use std::io::{Read as _, Write as _};
-use std::os::fd::{AsFd as _, OwnedFd};
+use std::io::{ErrorKind, Read as _, Write as _};
+use std::os::fd::AsFd as _;
 use std::os::unix::fs::OpenOptionsExt as _;
+use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::Path;
-use std::process::ExitCode;
+use std::time::Duration;
 
-use nix::fcntl::OFlag;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
-use nix::sched::CloneFlags;
-use nix::sys::signal::{SigSet, Signal};
+use nix::sys::signal::{SigSet, Signal, kill};
 use nix::sys::signalfd::{SfdFlags, SignalFd};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
-use nix::unistd::{Pid, pipe2};
 use serde::{Deserialize, Serialize};
 
+use super::child::{self, Child};
+use super::limits::{self, MemoryWatch};
 use super::log::Lines;
-use super::{ContainerSpec, Exited, Files, Running, root};
-use crate::enter::{self, DEFAULT_PATH, User};
+use super::{ContainerSpec, Exited, Files, control};
 use crate::error::{Context as _, Error, Result};
-use crate::process::Process;
-use crate::sys;
+use crate::{enter, sys};
+
+/// How long a client may block the shim.
+const CLIENT_TIMEOUT: Option<Duration> = Some(Duration::from_secs(5));
 
 /// The shim's report on starting the container.
 #[derive(Debug, Serialize, Deserialize)]
@@ -36,71 +36,44 @@ pub(super) enum Report {
     Failed(String),
 }
 
-/// The applet `sandbox-container`. Forks the shim, prints its report and exits, so that init adopts
-/// the shim.
-pub(crate) fn run(args: &[OsString]) -> ExitCode {
-    let Some(id) = args.get(1).and_then(|id| id.to_str()) else {
-        eprintln!("sandbox-container is an internal command of kubedrill");
-        return ExitCode::FAILURE;
+/// Turns this forked process into the shim of the container `id` in `dir`.
+pub(super) fn run(dir: &Path, id: &str, caller: UnixStream) -> ! {
+    let (shim, report) = match Shim::start(dir, id) {
+        Ok(shim) => (Some(shim), Report::Started),
+        Err(Error::Exec { argv0, reason }) => (None, Report::Exec(argv0, reason)),
+        Err(error) => (None, Report::Failed(error.to_string())),
     };
-    match launch(id) {
-        Ok(report) => {
-            println!("{report}");
-            ExitCode::SUCCESS
-        }
-        Err(error) => {
-            eprintln!("{error}");
-            ExitCode::FAILURE
-        }
+    // If the caller has died, its successor adopts the container.
+    let _ = serde_json::to_writer(caller, &report);
+    if let Some(shim) = shim {
+        shim.watch();
     }
-}
-
-fn launch(id: &str) -> Result<String> {
-    let (ours, theirs) = pipe2(OFlag::O_CLOEXEC).context("create a pipe")?;
-    if sys::fork_into(CloneFlags::empty())
-        .context("fork")?
-        .is_none()
-    {
-        drop(ours);
-        let mut report = fs::File::from(theirs);
-        let told = |report: &mut fs::File, what: &Report| {
-            let _ = serde_json::to_writer(report, what);
-        };
-        match Shim::start(id) {
-            Ok(shim) => {
-                told(&mut report, &Report::Started);
-                drop(report);
-                shim.watch();
-                std::process::exit(0);
-            }
-            Err(Error::Exec { argv0, reason }) => told(&mut report, &Report::Exec(argv0, reason)),
-            Err(error) => told(&mut report, &Report::Failed(error.to_string())),
-        }
-        std::process::exit(1);
-    }
-    drop(theirs);
-    let mut report = String::new();
-    fs::File::from(ours)
-        .read_to_string(&mut report)
-        .context("read from the container's shim")?;
-    if report.is_empty() {
-        return Err(Error::Child("the container's shim died".to_owned()));
-    }
-    Ok(report)
+    std::process::exit(0);
 }
 
 struct Shim {
     files: Files,
-    child: Pid,
+    spec: ContainerSpec,
+    child: Child,
     signals: SignalFd,
-    outputs: Vec<(fs::File, Lines)>,
+    listener: UnixListener,
+    outputs: [Output; 2],
     log: Option<fs::File>,
+    memory: Option<MemoryWatch>,
+}
+
+/// Standard output or error.
+struct Output {
+    /// `None` once it has ended.
+    source: Option<fs::File>,
+    lines: Lines,
+    clients: Vec<UnixStream>,
 }
 
 impl Shim {
-    fn start(id: &str) -> Result<Shim> {
+    fn start(dir: &Path, id: &str) -> Result<Shim> {
         let _ = nix::unistd::setsid();
-        let files = Files::of(id)?;
+        let files = Files::of(dir, id)?;
         let spec = files.spec()?;
         let null = fs::OpenOptions::new()
             .read(true)
@@ -110,11 +83,8 @@ impl Shim {
         nix::unistd::dup2_stdin(&null).context("set the shim's input")?;
         nix::unistd::dup2_stdout(&null).context("set the shim's output")?;
         nix::unistd::dup2_stderr(&null).context("set the shim's output")?;
-        let log = if spec.log.as_os_str().is_empty() {
-            None
-        } else {
-            Some(open_log(&spec.log)?)
-        };
+        let log = open_log(&spec.log)?;
+        sys::reset_signals();
         let mut mask = SigSet::empty();
         mask.add(Signal::SIGCHLD);
         mask.thread_block().context("watch the container")?;
@@ -126,80 +96,85 @@ impl Shim {
             Signal::SIGTERM,
             Signal::SIGPIPE,
         ]);
-        let pipe = || pipe2(OFlag::O_CLOEXEC).context("create a pipe");
-        let (out, their_out) = pipe()?;
-        let (err, their_err) = pipe()?;
-        let (status, their_status) = pipe()?;
-        let Some(pid) = sys::fork_into(namespaces(&spec)).context("create the container")? else {
-            drop((out, err, status));
-            let failure = become_container(&spec, &files, &their_out, &their_err);
-            let _ = fs::File::from(their_status).write_all(failure.as_bytes());
-            std::process::exit(128);
-        };
-        drop((their_out, their_err, their_status));
-        let child = Pid::from_raw(pid);
-        let running = Running {
-            shim: Process::now(std::process::id() as i32),
-            init: Process::now(pid),
-        };
-        files.write_running(&running)?;
-        // Closed by a successful exec.
-        let mut failure = String::new();
-        let _ = fs::File::from(status).read_to_string(&mut failure);
-        if !failure.is_empty() {
-            let _ = waitpid(child, None);
-            return Err(parse_failure(&spec, &failure));
-        }
-        let outputs = vec![
-            (fs::File::from(out), Lines::new("stdout")),
-            (fs::File::from(err), Lines::new("stderr")),
-        ];
+        let listener = control::listen(&files.dir)?;
+        let memory = spec.limits.apply(spec.cgroup.as_deref())?;
+        let mut child = child::spawn(&spec, &files)?;
+        let outputs = [(0, "stdout"), (1, "stderr")].map(|(index, name)| Output {
+            source: child.outputs[index].take().map(fs::File::from),
+            lines: Lines::new(name),
+            clients: Vec::new(),
+        });
         Ok(Shim {
             files,
+            spec,
             child,
             signals,
+            listener,
             outputs,
             log,
+            memory,
         })
     }
 
     /// Logs output until the container exits, then records its exit status.
     fn watch(mut self) {
+        let mut over_limit = false;
         let exited = loop {
-            if let Ok(status) = waitpid(self.child, Some(WaitPidFlag::WNOHANG))
+            if let Ok(status) = waitpid(self.child.pid, Some(WaitPidFlag::WNOHANG))
                 && let Some(code) = enter::wait_status(status)
             {
                 let signal = match status {
                     WaitStatus::Signaled(_, signal, _) => Some(signal as i32),
                     _ => None,
                 };
+                over_limit |= self
+                    .spec
+                    .cgroup
+                    .as_deref()
+                    .is_some_and(limits::had_oom_kill);
                 break Exited {
                     code: i32::from(code),
                     signal,
                     at_unix_nanos: jiff::Timestamp::now().as_nanosecond(),
+                    oom_killed: over_limit && code != 0,
                 };
             }
-            self.wait_and_pump(PollTimeout::NONE);
+            if let Some(memory) = &mut self.memory
+                && memory.is_exceeded(&self.child.members)
+            {
+                over_limit = true;
+                let _ = kill(self.child.pid, Signal::SIGKILL);
+            }
+            self.wait_and_pump(
+                self.memory
+                    .as_ref()
+                    .map_or(PollTimeout::NONE, MemoryWatch::timeout),
+            );
         };
-        // Drain the pipes without waiting: with `host_pid`, other processes may keep them open.
+        // In a PID namespace of its own, the kernel has done this already.
+        self.child.members.kill();
+        // Drain the pipes without waiting: other processes may keep them open.
         while self.wait_and_pump(PollTimeout::ZERO) {}
         if let Some(log) = &mut self.log {
-            for (_, lines) in &mut self.outputs {
-                lines.finish(log);
+            for output in &mut self.outputs {
+                output.lines.finish(log);
             }
         }
         let _ = self.files.write_exited(&exited);
     }
 
-    /// Copies output to the log. Returns whether there was any.
+    /// Copies output and answers clients. Returns whether there was any output.
     fn wait_and_pump(&mut self, limit: PollTimeout) -> bool {
-        let mut fds = vec![PollFd::new(self.signals.as_fd(), PollFlags::POLLIN)];
-        fds.extend(
-            self.outputs
-                .iter()
-                .map(|(pipe, _)| PollFd::new(pipe.as_fd(), PollFlags::POLLIN)),
-        );
-        if poll(&mut fds, limit).is_err() {
+        let sources = self
+            .outputs
+            .iter()
+            .filter_map(|output| output.source.as_ref());
+        let mut fds: Vec<_> = [self.signals.as_fd(), self.listener.as_fd()]
+            .into_iter()
+            .chain(sources.map(|source| source.as_fd()))
+            .map(|fd| PollFd::new(fd, PollFlags::POLLIN))
+            .collect();
+        if !matches!(poll(&mut fds, limit), Ok(1..)) {
             return false;
         }
         let ready: Vec<bool> = fds.iter().map(|fd| fd.any().unwrap_or(false)).collect();
@@ -207,110 +182,91 @@ impl Shim {
         if ready[0] {
             while let Ok(Some(_)) = self.signals.read_signal() {}
         }
-        let mut moved = false;
-        let mut closed = Vec::new();
-        for (index, (pipe, lines)) in self.outputs.iter_mut().enumerate() {
-            if !ready[index + 1] {
-                continue;
-            }
-            let mut bytes = [0; 65536];
-            match pipe.read(&mut bytes) {
-                Ok(length) if length > 0 => {
-                    moved = true;
-                    if let Some(log) = &mut self.log {
-                        lines.push(&bytes[..length], log);
-                    }
-                }
-                _ => closed.push(index),
-            }
+        if ready[1]
+            && let Ok((mut client, _)) = self.listener.accept()
+            && let Err(error) = self.answer(&client)
+        {
+            let _ = write!(client, "{error}");
         }
-        for index in closed.into_iter().rev() {
-            let (_, mut lines) = self.outputs.remove(index);
-            if let Some(log) = &mut self.log {
-                lines.finish(log);
-            }
+        let mut moved = false;
+        let open = self
+            .outputs
+            .iter_mut()
+            .filter(|output| output.source.is_some());
+        for (output, ready) in open.zip(&ready[2..]) {
+            moved |= *ready && output.pump(self.log.as_mut());
         }
         moved
     }
+
+    fn answer(&mut self, mut client: &UnixStream) -> Result<()> {
+        let mut request = [0];
+        client
+            .set_read_timeout(CLIENT_TIMEOUT)
+            .and_then(|()| client.set_write_timeout(CLIENT_TIMEOUT))
+            .and_then(|()| client.read_exact(&mut request))
+            .context("read the request")?;
+        let mut fd = None;
+        match request[0] {
+            control::STDIN if self.spec.stdin_once && !self.spec.tty => {
+                fd = self.child.stdin.take()
+            }
+            control::STDIN => fd = self.child.stdin.as_ref().and_then(|fd| fd.try_clone().ok()),
+            stream @ (control::STDOUT | control::STDERR) => {
+                let clients = &mut self.outputs[usize::from(stream - control::STDOUT)].clients;
+                // A silent stream would otherwise never notice that clients have left.
+                clients.retain_mut(|client| client.write(&[]).is_ok());
+                clients.push(client.try_clone().context("attach")?);
+            }
+            control::REOPEN_LOG => self.log = open_log(&self.spec.log)?,
+            control::RELOAD_LIMITS => {
+                self.memory = self
+                    .files
+                    .spec()?
+                    .limits
+                    .apply(self.spec.cgroup.as_deref())?
+            }
+            other => return Err(Error::Spec(format!("unknown request {other}"))),
+        }
+        sys::send_fds(client, fd.as_ref().map(|fd| fd.as_fd()).as_slice()).context("answer")
+    }
 }
 
-fn open_log(path: &Path) -> Result<fs::File> {
+impl Output {
+    /// Copies one piece to the log and the clients. Returns whether there was one.
+    fn pump(&mut self, log: Option<&mut fs::File>) -> bool {
+        let mut bytes = [0; 16384];
+        match self.source.as_mut().map(|source| source.read(&mut bytes)) {
+            Some(Ok(length @ 1..)) => {
+                let bytes = &bytes[..length];
+                if let Some(log) = log {
+                    self.lines.push(bytes, log);
+                }
+                self.clients
+                    .retain_mut(|client| client.write_all(bytes).is_ok());
+                return true;
+            }
+            Some(Err(error)) if error.kind() == ErrorKind::WouldBlock => {}
+            _ => {
+                self.source = None;
+                if let Some(log) = log {
+                    self.lines.finish(log);
+                }
+            }
+        }
+        false
+    }
+}
+
+fn open_log(path: &Path) -> Result<Option<fs::File>> {
+    if path.as_os_str().is_empty() {
+        return Ok(None);
+    }
     fs::OpenOptions::new()
         .create(true)
         .append(true)
         .mode(0o640)
         .open(path)
+        .map(Some)
         .with_context(|| format!("open the log {}", path.display()))
-}
-
-fn namespaces(spec: &ContainerSpec) -> CloneFlags {
-    let mut flags = CloneFlags::CLONE_NEWNS;
-    flags.set(CloneFlags::CLONE_NEWPID, !spec.host_pid);
-    flags.set(CloneFlags::CLONE_NEWIPC, !spec.host_ipc);
-    flags.set(CloneFlags::CLONE_NEWUTS, spec.hostname.is_some());
-    flags
-}
-
-/// Sets up the container in the forked child and executes its program. Returns only on failure.
-fn become_container(spec: &ContainerSpec, files: &Files, out: &OwnedFd, err: &OwnedFd) -> String {
-    let prepare = || -> Result<enter::Plan> {
-        let _ = nix::unistd::setsid();
-        nix::unistd::dup2_stdout(out).context("set the container's output")?;
-        nix::unistd::dup2_stderr(err).context("set the container's output")?;
-        sys::reset_signals();
-        if let Some(name) = &spec.hostname {
-            nix::unistd::sethostname(name).context("set the container's host name")?;
-        }
-        root::enter(spec, &files.root())?;
-        let user = if (spec.uid, spec.gid) == (0, 0) {
-            User::find("root")?
-        } else {
-            User::find(&format!("{}:{}", spec.uid, spec.gid))?
-        };
-        Ok(enter::Plan {
-            argv: spec.argv.clone(),
-            env: spec.environment(),
-            cwd: spec.cwd.clone(),
-            cwd_or_root: false,
-            user,
-            tied: true,
-            program: None,
-        })
-    };
-    match prepare() {
-        Ok(plan) => enter::execute(&plan).1,
-        Err(error) => error.to_string(),
-    }
-}
-
-fn parse_failure(spec: &ContainerSpec, text: &str) -> Error {
-    let argv0 = spec.argv[0].clone();
-    match text.strip_prefix(&format!("exec: {argv0:?}: ")) {
-        Some(reason) => Error::Exec {
-            argv0,
-            reason: reason.to_owned(),
-        },
-        None => Error::Child(text.to_owned()),
-    }
-}
-
-impl ContainerSpec {
-    /// The environment, with defaults for PATH, HOSTNAME and HOME.
-    pub(super) fn environment(&self) -> Vec<(String, String)> {
-        let mut env = self.env.clone();
-        let mut missing = |name: &str, value: String| {
-            if !env.iter().any(|(known, _)| known == name) {
-                env.push((name.to_owned(), value));
-            }
-        };
-        missing("PATH", DEFAULT_PATH.to_owned());
-        let hostname = self.hostname.clone().or_else(|| {
-            nix::unistd::gethostname()
-                .ok()
-                .and_then(|name| name.into_string().ok())
-        });
-        missing("HOSTNAME", hostname.unwrap_or_default());
-        missing("HOME", if self.uid == 0 { "/root" } else { "/" }.to_owned());
-        env
-    }
 }

@@ -16,13 +16,14 @@ use std::process::Command;
 use nix::sched::{CloneFlags, setns};
 use serde::{Deserialize, Serialize};
 
+use crate::confine::Confinement;
 use crate::error::{Context as _, Error, Result};
 use crate::process::Process;
 use crate::spec::Exec;
 use crate::sys;
 use crate::userns::become_root;
 
-pub(crate) use relay::{RawMode, wait_status, window_size};
+pub(crate) use relay::{RawMode, Terminal, resize, wait_status, window_size};
 pub(crate) use user::User;
 
 /// The default PATH on nodes and in containers.
@@ -47,6 +48,13 @@ pub(crate) enum Target {
         env: Vec<(String, String)>,
         /// Its working directory.
         cwd: PathBuf,
+        /// Its UID, GID and restrictions, which override the command's user.
+        confined: Option<(u32, u32, Confinement)>,
+        /// Its cgroup's directory.
+        cgroup: Option<PathBuf>,
+        /// A descriptor that gets the reason why the command couldn't be executed. By default,
+        /// standard error does.
+        failure: Option<i32>,
     },
     /// In this process's own namespaces.
     Here,
@@ -115,9 +123,15 @@ pub(crate) fn exec_request(args: &[OsString]) -> Result<u8> {
         Some(fd) => Some(sys::inherited(fd).context("inherit the window size socket")?),
         None => None,
     };
+    let failure = match request.target {
+        Target::Container {
+            failure: Some(fd), ..
+        } => Some(sys::inherited(fd).context("inherit the error pipe")?),
+        _ => None,
+    };
     enter_target(&request.target)?;
     let plan = plan(&request)?;
-    relay::run(&plan, request.exec.tty, window)
+    relay::run(&plan, request.exec.tty, window, failure)
 }
 
 fn enter_target(target: &Target) -> Result<()> {
@@ -141,9 +155,15 @@ fn enter_target(target: &Target) -> Result<()> {
             sys::leave_keyring().context("leave the host's keyring")?;
             sys::set_dumpable(false).context("clear the dumpable flag")
         }
-        Target::Container { pid, .. } => {
-            let kinds = ["pid", "ipc", "uts", "mnt"];
-            let fds = kinds.map(|kind| namespace(*pid, kind));
+        Target::Container { pid, cgroup, .. } => {
+            if let Some(cgroup) = cgroup {
+                join_cgroup(cgroup)?;
+            }
+            // The node's PID namespace belongs to the fabric, so entering it again is refused.
+            let link = |of: &str, kind: &str| fs::read_link(format!("/proc/{of}/ns/{kind}")).ok();
+            let mut kinds = vec!["pid", "net", "ipc", "uts", "mnt"];
+            kinds.retain(|kind| link("self", kind) != link(&pid.pid.to_string(), kind));
+            let fds: Vec<_> = kinds.iter().map(|kind| namespace(*pid, kind)).collect();
             if !pid.is_alive() {
                 return Err(gone());
             }
@@ -153,6 +173,21 @@ fn enter_target(target: &Target) -> Result<()> {
             Ok(())
         }
     }
+}
+
+/// Moves this process into the cgroup with this directory.
+pub(crate) fn join_cgroup(dir: &Path) -> Result<()> {
+    fs::write(dir.join("cgroup.procs"), "0").context("join the container's cgroup")
+}
+
+/// Enters the namespace that a file refers to.
+pub(crate) fn join_namespace(file: &Path) -> Result<()> {
+    let what = || format!("enter the namespace {}", file.display());
+    setns(
+        fs::File::open(file).with_context(what)?,
+        CloneFlags::empty(),
+    )
+    .with_context(what)
 }
 
 fn flag_of(kind: &str) -> CloneFlags {
@@ -186,7 +221,13 @@ fn plan(request: &Request) -> Result<Plan> {
     if exec.argv.is_empty() {
         return Err(Error::Spec("there is no command to run".to_owned()));
     }
-    let user = User::find(exec.user.as_deref().unwrap_or("root"))?;
+    let user = match &request.target {
+        Target::Container {
+            confined: Some((uid, gid, confinement)),
+            ..
+        } => User::confined(*uid, *gid, confinement),
+        _ => User::find(exec.user.as_deref().unwrap_or("root"))?,
+    };
     let (mut env, cwd) = match &request.target {
         Target::Container { env, cwd, .. } => (env.clone(), cwd.clone()),
         Target::Node { .. } | Target::Here => (user.login_environment(), user.home.clone()),

@@ -33,13 +33,24 @@ const PASSED: [Signal; 6] = [
 ];
 
 /// A pseudo-terminal in the current mount namespace.
-struct Terminal {
-    master: OwnedFd,
+pub(crate) struct Terminal {
+    pub(crate) master: OwnedFd,
     slave: OwnedFd,
 }
 
 impl Terminal {
-    fn open() -> Result<Terminal> {
+    /// Makes it the controlling terminal and the standard streams of this session leader.
+    pub(crate) fn adopt(&self) -> Result<()> {
+        // SAFETY: the descriptor is an open terminal; the argument is an int.
+        unsafe { set_controlling_terminal(self.slave.as_raw_fd(), 0) }
+            .context("set the controlling terminal")?;
+        nix::unistd::dup2_stdin(&self.slave)
+            .and_then(|()| nix::unistd::dup2_stdout(&self.slave))
+            .and_then(|()| nix::unistd::dup2_stderr(&self.slave))
+            .context("use the terminal")
+    }
+
+    pub(crate) fn open() -> Result<Terminal> {
         use nix::fcntl::OFlag;
         let what = "create a terminal";
         let flags = OFlag::O_RDWR | OFlag::O_NOCTTY | OFlag::O_CLOEXEC;
@@ -57,7 +68,12 @@ impl Terminal {
 }
 
 /// Runs the planned process and returns its exit status.
-pub(super) fn run(plan: &Plan, tty: bool, window: Option<OwnedFd>) -> Result<u8> {
+pub(super) fn run(
+    plan: &Plan,
+    tty: bool,
+    window: Option<OwnedFd>,
+    failure: Option<OwnedFd>,
+) -> Result<u8> {
     let terminal = if tty { Some(Terminal::open()?) } else { None };
     if let Some(terminal) = &terminal {
         let _ = std::os::unix::fs::fchown(&terminal.slave, Some(plan.user.uid), None);
@@ -82,7 +98,10 @@ pub(super) fn run(plan: &Plan, tty: bool, window: Option<OwnedFd>) -> Result<u8>
     mask.thread_block().context("watch for signals")?;
     let Some(pid) = sys::fork_into(CloneFlags::empty()).context("fork")? else {
         let (status, text) = child(plan, terminal);
-        let _ = writeln!(io::stderr(), "{text}");
+        let _ = match failure {
+            Some(pipe) => fs::File::from(pipe).write_all(text.as_bytes()),
+            None => writeln!(io::stderr(), "{text}"),
+        };
         // Don't run the parent's destructors in the child.
         std::process::exit(i32::from(status));
     };
@@ -109,33 +128,24 @@ pub(super) fn run(plan: &Plan, tty: bool, window: Option<OwnedFd>) -> Result<u8>
 fn child(plan: &Plan, terminal: Option<Terminal>) -> (u8, String) {
     // A new session keeps the child from injecting input into the caller's terminal.
     let _ = nix::unistd::setsid();
-    if let Some(terminal) = terminal {
-        drop(terminal.master);
-        // SAFETY: the descriptor is an open terminal; the argument is an int.
-        if let Err(error) = unsafe { set_controlling_terminal(terminal.slave.as_raw_fd(), 0) } {
-            return (
-                126,
-                format!("could not set the controlling terminal: {error}"),
-            );
-        }
-        let moved = nix::unistd::dup2_stdin(&terminal.slave)
-            .and_then(|()| nix::unistd::dup2_stdout(&terminal.slave))
-            .and_then(|()| nix::unistd::dup2_stderr(&terminal.slave));
-        if let Err(error) = moved {
-            return (126, format!("could not use the terminal: {error}"));
-        }
+    if let Some(Err(error)) = terminal.map(|terminal| terminal.adopt()) {
+        return (126, error.to_string());
     }
     super::execute(plan)
 }
 
 /// Copies the size of the caller's terminal, if it has one, to the pseudo-terminal.
 fn copy_window(master: BorrowedFd<'_>) {
-    let Some((ws_col, ws_row)) = window_size() else {
-        return;
-    };
+    if let Some((columns, rows)) = window_size() {
+        resize(master, columns, rows);
+    }
+}
+
+/// Sets the size of a pseudo-terminal.
+pub(crate) fn resize(master: BorrowedFd<'_>, columns: u16, rows: u16) {
     let size = Winsize {
-        ws_row,
-        ws_col,
+        ws_row: rows,
+        ws_col: columns,
         ws_xpixel: 0,
         ws_ypixel: 0,
     };
@@ -317,13 +327,6 @@ fn take_window(window: &OwnedFd, master: BorrowedFd<'_>) -> bool {
         return false;
     };
     let half = |at: usize| u16::from_ne_bytes([bytes[at], bytes[at + 1]]);
-    let size = Winsize {
-        ws_row: half(0),
-        ws_col: half(2),
-        ws_xpixel: 0,
-        ws_ypixel: 0,
-    };
-    // SAFETY: `size` outlives the call, which only reads it.
-    let _ = unsafe { set_window(master.as_raw_fd(), &raw const size) };
+    resize(master, half(2), half(0));
     true
 }

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use nix::unistd::{Gid, Uid};
 
 use super::DEFAULT_PATH;
+use crate::confine::Confinement;
 use crate::error::{Context as _, Error, Result};
 
 /// A user to run a command as.
@@ -17,6 +18,8 @@ pub(crate) struct User {
     pub(crate) home: PathBuf,
     pub(crate) shell: String,
     pub(crate) groups: Vec<u32>,
+    /// In a container, replaces `groups` and restricts what the user may do.
+    pub(crate) confinement: Option<Confinement>,
 }
 
 impl User {
@@ -29,6 +32,15 @@ impl User {
                 "unable to find user {name}: no matching entries in passwd file"
             ))
         })
+    }
+
+    /// A user whose IDs the container runtime has already resolved.
+    pub(crate) fn confined(uid: u32, gid: u32, confinement: &Confinement) -> User {
+        User {
+            gid,
+            confinement: Some(confinement.clone()),
+            ..unlisted(uid)
+        }
     }
 
     /// The environment of a login shell.
@@ -47,6 +59,9 @@ impl User {
 
     /// Switches this process to the user.
     pub(crate) fn become_it(&self) -> Result<()> {
+        if let Some(confinement) = &self.confinement {
+            return confinement.apply(self.uid, self.gid);
+        }
         let what = || {
             format!(
                 "become user {}: only one user is mapped into this lab, unless the host has \
@@ -84,6 +99,7 @@ fn look_up(name: &str, passwd: &str, group: &str) -> Option<User> {
             home: PathBuf::from(fields[5]),
             shell: fields[6].to_owned(),
             groups: Vec::new(),
+            confinement: None,
         })
     });
     let mut user = match (found, number) {
@@ -123,6 +139,7 @@ fn unlisted(uid: u32) -> User {
         home: PathBuf::from(if root { "/root" } else { "/" }),
         shell: if root { "/bin/bash" } else { "/bin/sh" }.to_owned(),
         groups: Vec::new(),
+        confinement: None,
     }
 }
 

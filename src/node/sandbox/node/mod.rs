@@ -23,7 +23,9 @@ use crate::spec::{NodeSpec, Subnet};
 use crate::sys;
 
 pub(crate) use files::{applet_target, put};
-pub(crate) use mounts::{bind, ensure_dir, ensure_target, open_path, path_of, remount_bind};
+pub(crate) use mounts::{
+    bind, ensure_dir, ensure_target, open_path, overlay_with, path_of, remount_bind,
+};
 
 /// Everything needed to build a node.
 pub(crate) struct Plan<'a> {

@@ -250,13 +250,27 @@ fn share_etc(host: &HostSide) -> Result<()> {
 }
 
 fn overlay(lower: &Path, layers: &Path, target: &Path) -> Result<()> {
+    let options = format!("lowerdir={}", lower.display());
+    overlay_with(
+        &options,
+        layers,
+        target,
+        MsFlags::MS_NOSUID | MsFlags::MS_NODEV,
+    )
+}
+
+/// Mounts an overlay with `upper` and `work` in `layers`. `options` names the lower layers.
+pub(crate) fn overlay_with(
+    options: &str,
+    layers: &Path,
+    target: &Path,
+    flags: MsFlags,
+) -> Result<()> {
     let data = format!(
-        "userxattr,lowerdir={},upperdir={},workdir={}",
-        lower.display(),
+        "userxattr,{options},upperdir={},workdir={}",
         layers.join("upper").display(),
         layers.join("work").display()
     );
-    let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV;
     mount(
         Some("overlay"),
         target,

@@ -1,0 +1,130 @@
+//! A root file system that is an overlay on an image.
+
+use std::fs;
+use std::io::{self, Read as _};
+use std::os::fd::AsFd as _;
+use std::path::{Path, PathBuf};
+
+use nix::mount::MsFlags;
+
+use super::root::{PLAIN, bind_in, new, top_level_links};
+use super::{Bind, ContainerSpec, ImageRoot};
+use crate::error::{Context as _, Result};
+use crate::node::{ensure_dir, ensure_target, open_path, overlay_with, path_of};
+use crate::paths::{LIBRARY, PROGRAM};
+use crate::sys;
+
+/// The parts of the node's `/usr` that an image can borrow. `/usr` as a whole can't be a lower
+/// layer, because it has locked mounts below it.
+const BORROWED: [&str; 6] = ["bin", "sbin", "lib", "lib64", "libexec", "share"];
+
+/// Reads up to 1 MiB of a text file in an unpacked image. Symlinks stay within the image.
+pub fn read_in_image(tree: &Path, path: &str) -> io::Result<String> {
+    let flags = libc::O_RDONLY | libc::O_NONBLOCK;
+    let file = sys::open_in_root(fs::File::open(tree)?.as_fd(), Path::new(path), flags)?;
+    let mut bytes = Vec::new();
+    fs::File::from(file).take(1 << 20).read_to_end(&mut bytes)?;
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
+}
+
+/// Mounts the image on `root`. Returns the container's paths of any further writable mounts.
+pub(super) fn mount(spec: &ContainerSpec, image: &ImageRoot, root: &Path) -> Result<Vec<PathBuf>> {
+    let layers = image.changes.join("root");
+    if overlay(&[&image.tree], &layers, root).is_err() {
+        // Some file systems can't be an upper layer, such as NFS or another overlay.
+        new("tmpfs", &image.changes, PLAIN, "mode=700,size=1g")?;
+        overlay(&[&image.tree], &layers, root)?;
+    }
+    let mut writable = Vec::new();
+    if !image.with_node_programs {
+        return Ok(writable);
+    }
+    top_level_links(root)?;
+    for name in BORROWED {
+        let path = Path::new("/usr").join(name);
+        let own = image.tree.join("usr").join(name);
+        let needs_mount_point = spec.cwd.starts_with(&path)
+            || spec
+                .binds
+                .iter()
+                .any(|bind| bind.mount_path.starts_with(&path));
+        if path.is_dir() && (own.is_dir() || needs_mount_point) {
+            let lowers: &[&Path] = if own.is_dir() {
+                &[&own, &path]
+            } else {
+                &[&path]
+            };
+            let target = ensure_target(root, &path, true)?;
+            // This fails if the host's `/usr` is an overlay too: they stack only two deep.
+            if overlay(lowers, &image.changes.join(name), &path_of(&target)).is_ok() {
+                writable.push(path);
+                continue;
+            }
+        }
+        borrow_missing(root, &path)?;
+    }
+    for path in ["/etc/alternatives", "/etc/ld.so.cache"] {
+        borrow_missing(root, Path::new(path))?;
+    }
+    borrow(root, Path::new(PROGRAM))?;
+    replace_applets(root)?;
+    Ok(writable)
+}
+
+/// Links the image's applets to the node's replacement binaries, where it has any.
+fn replace_applets(root: &Path) -> Result<()> {
+    for binary in fs::read_dir(Path::new(LIBRARY).join("bin"))
+        .into_iter()
+        .flatten()
+        .flatten()
+    {
+        let dir = ensure_target(root, Path::new("/usr/local/bin"), true)?;
+        let link = path_of(&dir).join(binary.file_name());
+        if fs::remove_file(&link).is_ok() {
+            borrow(root, &binary.path())?;
+            std::os::unix::fs::symlink(binary.path(), link).context("link a replacement binary")?;
+        }
+    }
+    Ok(())
+}
+
+fn overlay(lowers: &[&Path], layers: &Path, target: &Path) -> Result<()> {
+    for name in ["upper", "work"] {
+        ensure_dir(&layers.join(name), 0o755)?;
+    }
+    // Descriptors avoid escaping colons and commas.
+    let lowers = lowers
+        .iter()
+        .map(|path| open_path(path))
+        .collect::<Result<Vec<_>>>()?;
+    let paths: Vec<_> = lowers
+        .iter()
+        .map(|fd| path_of(fd).display().to_string())
+        .collect();
+    let layers = open_path(layers)?;
+    // Without `volatile`, every container's exit would sync the host's whole file system.
+    let options = format!("volatile,lowerdir={}", paths.join(":"));
+    overlay_with(&options, &path_of(&layers), target, MsFlags::MS_NODEV)
+}
+
+/// Mounts a path of the node at the same place in the container, read-only.
+fn borrow(root: &Path, path: &Path) -> Result<()> {
+    let bind = Bind {
+        mount_path: path.to_owned(),
+        read_only: true,
+        ..Bind::default()
+    };
+    bind_in(root, &open_path(path)?, &bind)
+}
+
+/// Borrows whatever the node has at or below `path` and the container doesn't.
+fn borrow_missing(root: &Path, path: &Path) -> Result<()> {
+    match fs::symlink_metadata(root.join(path.strip_prefix("/").unwrap_or(path))) {
+        Err(_) if path.exists() => borrow(root, path),
+        Ok(own) if own.is_dir() && path.is_dir() => fs::read_dir(path)
+            .with_context(|| format!("list {}", path.display()))?
+            .flatten()
+            .try_for_each(|entry| borrow_missing(root, &entry.path())),
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,153 @@
+//! Finds a container's processes by their mount namespace, and measures them through `/proc`.
+
+use std::fs;
+use std::os::fd::{AsFd as _, OwnedFd};
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use super::Container;
+use crate::error::{Context as _, Result};
+use crate::node::path_of;
+use crate::sys;
+
+/// `USER_HZ` is 100.
+const TICK_NANOS: u64 = 10_000_000;
+
+/// What a container's processes use.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Usage {
+    /// User and system time, including that of children they have waited for.
+    pub cpu_nanos: u64,
+    /// Anonymous and shared memory. The page cache isn't counted.
+    pub memory_bytes: u64,
+    /// How many processes there are.
+    pub processes: u64,
+}
+
+/// A snapshot of processes: each one's mount namespace and directory in `/proc`.
+pub struct Processes(Vec<(u64, PathBuf)>);
+
+impl Processes {
+    /// All processes of the node.
+    pub fn of_node() -> Processes {
+        Processes::scan(Path::new("/proc"))
+    }
+
+    fn scan(proc: &Path) -> Processes {
+        let mut found = Vec::new();
+        for entry in fs::read_dir(proc).into_iter().flatten().flatten() {
+            if entry.file_name().as_encoded_bytes()[0].is_ascii_digit()
+                && let Some(namespace) = mount_namespace(&entry.path())
+            {
+                found.push((namespace, entry.path()));
+            }
+        }
+        Processes(found)
+    }
+
+    fn within(&self, namespace: u64) -> Vec<PathBuf> {
+        let members = self.0.iter().filter(|process| process.0 == namespace);
+        members.map(|process| process.1.clone()).collect()
+    }
+
+    /// `None` if the container has exited.
+    pub fn usage(&self, container: &Container) -> Option<Usage> {
+        let namespace = mount_namespace(Path::new(&format!("/proc/{}", container.pid()?)))?;
+        let members = self.within(namespace);
+        Some(Usage {
+            cpu_nanos: members.iter().filter_map(|dir| cpu_ticks(dir)).sum::<u64>() * TICK_NANOS,
+            memory_bytes: proportional_bytes(&members),
+            processes: members.len() as u64,
+        })
+    }
+}
+
+fn mount_namespace(process: &Path) -> Option<u64> {
+    Some(fs::metadata(process.join("ns/mnt")).ok()?.ino())
+}
+
+/// A file of a process, whose name need not be UTF-8; empty if the process has exited.
+fn read(process: &Path, file: &str) -> String {
+    String::from_utf8_lossy(&fs::read(process.join(file)).unwrap_or_default()).into_owned()
+}
+
+fn cpu_ticks(process: &Path) -> Option<u64> {
+    let stat = read(process, "stat");
+    // Fields 14 to 17 of proc_pid_stat(5); the name is field 2.
+    let fields = stat.rsplit_once(") ")?.1.split(' ').skip(11).take(4);
+    fields.map(|field| field.parse::<u64>().ok()).sum()
+}
+
+fn proportional_bytes(processes: &[PathBuf]) -> u64 {
+    sum_bytes(processes, "smaps_rollup", ["\nPss_Anon:", "\nPss_Shmem:"])
+}
+
+/// Adds up lines such as `RssAnon: 12 kB`.
+fn sum_bytes(processes: &[PathBuf], file: &str, keys: [&str; 2]) -> u64 {
+    let mut total_kib = 0;
+    for process in processes {
+        let text = read(process, file);
+        let value = |key| {
+            text.split_once(key)?
+                .1
+                .split_whitespace()
+                .next()?
+                .parse::<u64>()
+                .ok()
+        };
+        total_kib += keys.into_iter().filter_map(value).sum::<u64>();
+    }
+    total_kib * 1024
+}
+
+/// A shim's view of its container's processes.
+pub(super) struct Members {
+    /// The container's `/proc`, which is quicker to scan than the node's.
+    proc: OwnedFd,
+    namespace: u64,
+    /// Keeps the namespace's number from being reused.
+    _mounts: OwnedFd,
+}
+
+impl Members {
+    pub(super) fn new(proc: OwnedFd, mounts: OwnedFd) -> Result<Members> {
+        let namespace = nix::sys::stat::fstat(&mounts)
+            .context("identify the mount namespace")?
+            .st_ino;
+        Ok(Members {
+            proc,
+            namespace,
+            _mounts: mounts,
+        })
+    }
+
+    fn list(&self) -> Vec<PathBuf> {
+        Processes::scan(&path_of(&self.proc)).within(self.namespace)
+    }
+
+    /// A cheap upper bound of the memory in use: it counts shared pages once for each process.
+    pub(super) fn resident_bytes(&self) -> u64 {
+        sum_bytes(&self.list(), "status", ["\nRssAnon:", "\nRssShmem:"])
+    }
+
+    /// See [`Usage::memory_bytes`].
+    pub(super) fn proportional_bytes(&self) -> u64 {
+        proportional_bytes(&self.list())
+    }
+
+    /// Kills them all, including those forked meanwhile. Gives up after about two seconds.
+    pub(super) fn kill(&self) {
+        for _ in 0..1000 {
+            let left = self.list();
+            if left.is_empty() {
+                return;
+            }
+            // A directory in `/proc` serves as a pidfd.
+            for process in left.iter().flat_map(fs::File::open) {
+                let _ = sys::pidfd_signal(process.as_fd(), libc::SIGKILL);
+            }
+            std::thread::sleep(Duration::from_millis(2));
+        }
+    }
+}
