@@ -63,6 +63,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         ],
     ),
     ("kube/api", &["base/go"]),
+    ("kube/streaming", &["base/net"]),
     ("kube/component", &["base/go", "base/net", "kube/api"]),
     (
         "kube/client",
@@ -108,6 +109,18 @@ const ARROWS: &[(&str, &[&str])] = &[
             "kube/api",
             "kube/client",
             "kube/component",
+            "node/sandbox",
+        ],
+    ),
+    ("node/cri", &["base/net"]),
+    (
+        "node/runtime",
+        &[
+            "base/go",
+            "base/net",
+            "kube/streaming",
+            "node/cri",
+            "node/image",
             "node/sandbox",
         ],
     ),
@@ -231,6 +244,9 @@ const BANS: &[Ban] = &[
             "kube/scheduler",
             "lab/grade",
             "node/kubelet",
+            "kube/streaming",
+            "node/cri",
+            "node/runtime",
         ],
         words: &[
             "unknown flag:",
@@ -257,6 +273,9 @@ const BANS: &[Ban] = &[
             "kube/scheduler",
             "lab/grade",
             "node/kubelet",
+            "kube/streaming",
+            "node/cri",
+            "node/runtime",
         ],
         words: &[
             "hyper::client",
@@ -330,6 +349,9 @@ const BANS: &[Ban] = &[
             "kube/client",
             "etcd/wal",
             "etcd/wire",
+            "kube/streaming",
+            "node/cri",
+            "node/runtime",
         ],
         words: &[
             "nix::sched",

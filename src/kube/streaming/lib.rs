@@ -1,0 +1,15 @@
+//! Kubernetes' streaming protocols for exec, attach and port-forward, over SPDY and WebSocket.
+//!
+//! [`Link`] and [`spdy::Session`] work for clients and servers. [`command`] and [`port_forward`]
+//! are the server's side of the protocols above them. Nothing here knows about containers.
+
+#![forbid(unsafe_code)]
+
+pub mod command;
+mod link;
+pub mod port_forward;
+pub mod spdy;
+mod upgrade;
+
+pub use link::{Link, Reader, Role, Writer, drain};
+pub use upgrade::refuse;
