@@ -98,6 +98,10 @@ const ARROWS: &[(&str, &[&str])] = &[
             "kube/component",
         ],
     ),
+    (
+        "node/image",
+        &["base/go", "base/etcd_line", "base/net", "kube/api"],
+    ),
     ("node/depot", &["base/etcd_line"]),
     ("node/sandbox", &[]),
     (
@@ -109,6 +113,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "kube/api",
             "kube/client",
             "kube/component",
+            "node/image",
             "node/sandbox",
         ],
     ),
@@ -150,7 +155,16 @@ const ARROWS: &[(&str, &[&str])] = &[
             "node/sandbox",
         ],
     ),
-    ("lab/cli", &["lab/format", "lab/grade", "node/sandbox"]),
+    (
+        "lab/cli",
+        &[
+            "base/go",
+            "lab/format",
+            "lab/grade",
+            "node/image",
+            "node/sandbox",
+        ],
+    ),
 ];
 
 /// What may lie at the top, beside dotfiles.

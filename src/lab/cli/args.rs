@@ -60,6 +60,9 @@ pub enum Verb {
     Schema(Schema),
     /// Create a small working lab to start from
     New(New),
+    /// Manage container images (labs don't use them yet)
+    #[command(subcommand)]
+    Image(Image),
     /// Check whether this machine can run labs
     Doctor,
     /// Measure start, check and verify on this machine
@@ -447,4 +450,38 @@ pub struct Bench {
     /// Number of runs
     #[arg(long, default_value_t = 5)]
     pub runs: usize,
+}
+
+#[derive(Debug, Subcommand)]
+pub enum Image {
+    /// Download images from a registry
+    Pull {
+        /// Images, such as nginx:1.27
+        #[arg(required = true)]
+        names: Vec<String>,
+        /// Log in as this user, with the password from standard input
+        #[arg(long)]
+        user: Option<String>,
+    },
+    /// Import an archive written by `docker save`, `podman save` or skopeo
+    Load {
+        /// A tar file, optionally gzipped; - for standard input
+        file: PathBuf,
+        /// Name the archive's only image [default: the names in the archive]
+        #[arg(long)]
+        name: Option<String>,
+    },
+    /// List the images that you pulled or loaded
+    #[command(alias = "ls")]
+    List {
+        /// List the built-in images and their limitations instead
+        #[arg(long)]
+        built_in: bool,
+    },
+    /// Remove images, each with all of its names
+    Rm {
+        /// Names or IDs
+        #[arg(required = true)]
+        names: Vec<String>,
+    },
 }

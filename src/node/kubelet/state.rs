@@ -1,5 +1,6 @@
 //! Container states, and the Pod status derived from them. No IO: the time is an argument.
 
+pub use ::image::full_name as full_image;
 use kube_api::object;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -127,19 +128,6 @@ impl ContainerState {
             status["containerID"] = json!(full_id(&self.id));
         }
         status
-    }
-}
-
-/// The image as a runtime names it: with registry and tag.
-pub fn full_image(image: &str) -> String {
-    let tagged = match image.rsplit('/').next() {
-        Some(last) if last.contains(':') || last.contains('@') => image.to_owned(),
-        _ => format!("{image}:latest"),
-    };
-    match tagged.split_once('/') {
-        None => format!("docker.io/library/{tagged}"),
-        Some((host, _)) if host.contains(['.', ':']) || host == "localhost" => tagged,
-        Some(_) => format!("docker.io/{tagged}"),
     }
 }
 

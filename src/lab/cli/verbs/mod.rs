@@ -4,6 +4,7 @@ mod bench;
 mod check;
 mod doctor;
 mod exam;
+mod images;
 mod lint;
 mod list;
 mod new;
@@ -49,6 +50,7 @@ pub fn run(verb: Verb) -> Result<u8, Error> {
         Verb::Lint(args) => lint::run(&args),
         Verb::Schema(args) => schema::run(&args),
         Verb::New(args) => new::run(&args),
+        Verb::Image(command) => images::run(command),
         Verb::Doctor => doctor::run(),
         Verb::Bench(args) => bench::run(&args),
     }

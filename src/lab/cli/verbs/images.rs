@@ -1,0 +1,116 @@
+//! `image`: manages the user's container images.
+
+use std::io::{self, IsTerminal as _};
+use std::path::Path;
+
+use image::{ErrorKind, Image, Sources, Store};
+
+use crate::error::{Error, status};
+use crate::{args, page::Page, stage};
+
+const NOT_USED_YET: &str = "Note: labs don't use these images yet.";
+
+pub fn run(command: args::Image) -> Result<u8, Error> {
+    let store = Store::new(stage::home()?.join("images"));
+    match command {
+        args::Image::Pull { names, user } => pull(&store, &names, user)?,
+        args::Image::Load { file, name } => {
+            let is_stdin = file == Path::new("-");
+            let file = if is_stdin { "/dev/stdin".into() } else { file };
+            for image in store.load(&file, name.as_deref()).map_err(failure)? {
+                report("Loaded", &image);
+            }
+            eprintln!("{NOT_USED_YET}");
+        }
+        args::Image::List { built_in: false } => list(&store.list().map_err(failure)?),
+        args::Image::List { built_in: true } => {
+            for (names, limitation) in image::recipes() {
+                let page = Page::for_stdout();
+                println!("{}", page.hang("", "", &names.join(", ")));
+                if let Some(limitation) = limitation {
+                    println!("{}", page.hang("    ", "    ", limitation));
+                }
+            }
+            eprintln!("{NOT_USED_YET}");
+        }
+        args::Image::Rm { names } => remove(&store, &names)?,
+    }
+    Ok(status::DONE)
+}
+
+fn failure(error: image::Error) -> Error {
+    match error.kind {
+        ErrorKind::InvalidName => Error::Usage(error.to_string()),
+        _ => Error::Failed(error.to_string()),
+    }
+}
+
+fn pull(store: &Store, names: &[String], user: Option<String>) -> Result<(), Error> {
+    let credentials = match user {
+        Some(user) => Some((user, password()?)),
+        None => None,
+    };
+    let sources = Sources {
+        registries: true,
+        credentials,
+        ..Sources::default()
+    };
+    for name in names {
+        eprintln!("Pulling {name}...");
+        report("Pulled", &store.pull(name, &sources).map_err(failure)?);
+    }
+    eprintln!("{NOT_USED_YET}");
+    Ok(())
+}
+
+fn password() -> Result<String, Error> {
+    // A terminal would echo it.
+    let piped = Some(io::stdin()).filter(|input| !input.is_terminal());
+    let line = piped.and_then(|input| input.lines().next()?.ok());
+    line.ok_or_else(|| Error::Usage("with --user, pipe the password to standard input".into()))
+}
+
+/// Looks up all names first, so that a typo removes nothing.
+fn remove(store: &Store, names: &[String]) -> Result<(), Error> {
+    for name in names {
+        if store.find(name).map_err(failure)?.is_none() {
+            return Err(Error::Usage(format!(
+                "no such image: {name}; `kubedrill image list` shows the images"
+            )));
+        }
+    }
+    for name in names {
+        if let Some(image) = store.remove(name).map_err(failure)? {
+            report("Removed", &image);
+        }
+    }
+    Ok(())
+}
+
+fn names(image: &Image) -> &[String] {
+    if image.repo_tags.is_empty() {
+        &image.repo_digests
+    } else {
+        &image.repo_tags
+    }
+}
+
+fn short_id(image: &Image) -> &str {
+    &image.id["sha256:".len()..][..12]
+}
+
+fn report(action: &str, image: &Image) {
+    println!("{action} {} ({})", names(image).join(", "), short_id(image));
+}
+
+fn list(images: &[Image]) {
+    let mut rows = vec![["NAME", "ID", "SIZE"].map(String::from).to_vec()];
+    for image in images {
+        for name in names(image) {
+            let size = go::humanize::bytes(image.size_bytes);
+            rows.push(vec![name.clone(), short_id(image).into(), size]);
+        }
+    }
+    rows[1..].sort();
+    print!("{}", go::tabwriter::Layout::spaces(0, 3).table(&rows));
+}

@@ -1,0 +1,102 @@
+//! Copies an image into a store from any source of blobs, none of which is trusted.
+
+use std::io::Read;
+
+use serde_json::Value;
+
+use crate::error::{Error, Result};
+use crate::oci::{self, Descriptor, Manifest};
+use crate::store::Store;
+
+const MAX_INDEX_DEPTH: usize = 4;
+
+/// A registry, an archive or another store.
+pub(crate) trait Blobs {
+    fn open(&self, blob: &Descriptor) -> Result<Box<dyn Read + '_>>;
+}
+
+impl Blobs for Store {
+    fn open(&self, blob: &Descriptor) -> Result<Box<dyn Read + '_>> {
+        Ok(Box::new(self.open_blob(blob)?))
+    }
+}
+
+impl Store {
+    /// Copies what this platform needs of an index or manifest, and returns the manifest.
+    pub(crate) fn import(&self, source: &dyn Blobs, top: &Descriptor) -> Result<Descriptor> {
+        let mut current = top.clone();
+        for _ in 0..MAX_INDEX_DEPTH {
+            let document = self.fetch_document(source, &current)?;
+            let Some(choices) = document["manifests"].as_array() else {
+                self.import_manifest(source, &Manifest::parse(&document)?)?;
+                return Ok(current);
+            };
+            let native = choices.iter().find(|choice| is_native(&choice["platform"]));
+            let choice = native.or(choices.iter().find(|choice| choice["platform"].is_null()));
+            current = Descriptor::parse(choice.ok_or_else(wrong_platform)?)?;
+        }
+        Err(Error::other("image indexes are nested too deeply"))
+    }
+
+    fn import_manifest(&self, source: &dyn Blobs, manifest: &Manifest) -> Result<()> {
+        let kind = &manifest.config.media_type;
+        if kind != oci::CONFIG && kind != "application/vnd.docker.container.image.v1+json" {
+            return Err(Error::other(format!(
+                "not a container image: its configuration is {kind:?}"
+            )));
+        }
+        let spec = self.fetch_document(source, &manifest.config)?;
+        if !is_native(&spec) {
+            return Err(wrong_platform());
+        }
+        if spec["config"]["Labels"].get(oci::RECIPE_LABEL).is_some() {
+            // The label would get the image the host's programs.
+            return Err(Error::other(format!(
+                "the label {} is reserved",
+                oci::RECIPE_LABEL
+            )));
+        }
+        if oci::list(&spec["rootfs"]["diff_ids"]).len() != manifest.layers.len() {
+            return Err(Error::other("mismatched image rootfs and manifest layers"));
+        }
+        for Descriptor { media_type, .. } in &manifest.layers {
+            if !media_type.ends_with("tar") && !media_type.ends_with("gzip") {
+                return Err(Error::other(format!(
+                    "kubedrill supports only gzip and uncompressed layers, not {media_type:?}"
+                )));
+            }
+        }
+        manifest
+            .layers
+            .iter()
+            .try_for_each(|layer| self.fetch(source, layer))
+    }
+
+    fn fetch(&self, source: &dyn Blobs, blob: &Descriptor) -> Result<()> {
+        if self.has(blob) {
+            return Ok(());
+        }
+        self.put(blob, &mut source.open(blob)?)
+    }
+
+    fn fetch_document(&self, source: &dyn Blobs, blob: &Descriptor) -> Result<Value> {
+        if blob.size_bytes > oci::MAX_DOCUMENT_BYTES {
+            return Err(Error::other(format!(
+                "rejecting {} byte manifest",
+                blob.size_bytes
+            )));
+        }
+        self.fetch(source, blob)?;
+        self.document(blob)
+    }
+}
+
+fn is_native(platform: &Value) -> bool {
+    platform["os"] == "linux"
+        && platform["architecture"] == oci::architecture()
+        && matches!(oci::text(&platform["variant"]), "" | "v1" | "v8")
+}
+
+fn wrong_platform() -> Error {
+    Error::not_found("no match for platform in manifest")
+}

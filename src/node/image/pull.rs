@@ -1,0 +1,94 @@
+//! Decides where an image comes from.
+
+use crate::error::{Error, Result};
+use crate::oci::{self, Digest, Image, Manifest};
+use crate::recipe::Recipe;
+use crate::reference::Reference;
+use crate::registry::Registry;
+use crate::{catalog, store::Store};
+
+/// Where [`Store::pull`] looks, in this order. The default is nowhere.
+#[derive(Clone, Default)]
+pub struct Sources {
+    /// Another store, which is only read.
+    pub shared: Option<Store>,
+    /// The built-in images.
+    pub recipes: bool,
+    /// The registry in the image's name.
+    pub registries: bool,
+    /// A URL such as `http://127.0.0.1:5000` that stands in for every registry.
+    pub mirror: Option<String>,
+    /// The user and password for the registry.
+    pub credentials: Option<(String, String)>,
+}
+
+impl Store {
+    /// Gets an image from the first source that has it, reusing blobs that are already here.
+    pub fn pull(&self, name: &str, sources: &Sources) -> Result<Image> {
+        let reference = Reference::parse(name)?;
+        let name = reference.to_string();
+        match self.change(|| self.search(&reference, sources)) {
+            Ok(Some(image)) => Ok(image),
+            Ok(None) if !catalog::exists(&name) => Err(catalog::missing(&name)),
+            Ok(None) => {
+                let cause = "the image is not built into kubedrill, and this node has no registry; \
+                             get it on the host with `kubedrill image pull`";
+                Err(Error::other(cause).resolving(&name).pulling(&name))
+            }
+            Err(error) => Err(error.pulling(&name)),
+        }
+    }
+
+    fn search(&self, reference: &Reference, sources: &Sources) -> Result<Option<Image>> {
+        if let Some(shared) = &sources.shared
+            && let Some(image) = self.copy_from(shared, reference)?
+        {
+            return Ok(Some(image));
+        }
+        if sources.recipes
+            && let Some(recipe) = Recipe::find(reference)
+        {
+            let layer = self.put_bytes(oci::LAYER, &recipe.layer()?)?;
+            let config = self.put_bytes(oci::CONFIG, recipe.spec(&layer.digest).as_bytes())?;
+            let manifest = Manifest {
+                config,
+                layers: vec![layer],
+            };
+            let manifest = self.put_bytes(oci::MANIFEST, &manifest.to_bytes())?;
+            return self.tag(reference, &manifest.digest, &manifest).map(Some);
+        }
+        if !sources.registries && sources.mirror.is_none() {
+            return Ok(None);
+        }
+        let mut registry = Registry::new(
+            reference,
+            sources.mirror.as_deref(),
+            sources.credentials.as_ref(),
+        )?;
+        let resolved = registry.resolve();
+        let (top, bytes) = resolved.map_err(|error| error.resolving(&reference.to_string()))?;
+        self.put(&top, &mut bytes.as_slice())?;
+        self.tag(reference, &top.digest, &self.import(&registry, &top)?)
+            .map(Some)
+    }
+
+    fn copy_from(&self, shared: &Store, reference: &Reference) -> Result<Option<Image>> {
+        let _lease = shared.lease()?;
+        let (entries, name) = (shared.entries()?, reference.to_string());
+        let Some(entry) = entries.iter().find(|entry| entry.name == name) else {
+            return Ok(None);
+        };
+        let manifest = self.import(shared, &entry.manifest)?;
+        let prefix = reference.repository() + "@";
+        let origin = entries
+            .iter()
+            .filter(|entry| entry.manifest.digest == manifest.digest)
+            .find_map(|entry| Digest::parse(entry.name.strip_prefix(&prefix)?).ok());
+        self.tag(
+            reference,
+            origin.as_ref().unwrap_or(&manifest.digest),
+            &manifest,
+        )
+        .map(Some)
+    }
+}

@@ -1,0 +1,69 @@
+//! Splits and completes image references. Their grammar is in `kube_api::image`.
+
+use std::fmt;
+
+use crate::error::{Error, Result};
+use crate::oci::Digest;
+
+/// Adds the default registry and tag: `nginx` is `docker.io/library/nginx:latest`. Doesn't
+/// validate.
+pub fn full_name(image: &str) -> String {
+    let tagged = match image.rsplit('/').next() {
+        Some(last) if last.contains([':', '@']) => image.to_owned(),
+        _ => format!("{image}:latest"),
+    };
+    match tagged.split_once('/') {
+        None => format!("docker.io/library/{tagged}"),
+        Some((host, _)) if host.contains(['.', ':']) || host == "localhost" => tagged,
+        Some(_) => format!("docker.io/{tagged}"),
+    }
+}
+
+/// A valid reference in canonical form.
+pub(crate) struct Reference {
+    pub registry: String,
+    pub path: String,
+    /// Ignored if there is a digest.
+    pub tag: String,
+    pub digest: Option<Digest>,
+}
+
+impl Reference {
+    pub fn parse(text: &str) -> Result<Self> {
+        let invalid = |why: String| {
+            Error::invalid_name(format!("failed to parse image reference {text:?}: {why}"))
+        };
+        if let Some(why) = kube_api::image::problem(text) {
+            return Err(invalid(why));
+        }
+        let mut parts = text.splitn(2, '@');
+        let name = full_name(parts.next().unwrap_or_default());
+        let digest = parts.next().map(Digest::parse).transpose();
+        let (name, tag) = name.rsplit_once(':').unwrap_or_default();
+        let (registry, path) = match name.split_once('/').unwrap_or_default() {
+            ("index.docker.io", path) => ("docker.io", path),
+            other => other,
+        };
+        let is_official = registry == "docker.io" && !path.contains('/');
+        Ok(Self {
+            registry: registry.into(),
+            path: format!("{}{path}", if is_official { "library/" } else { "" }),
+            tag: tag.into(),
+            digest: digest.map_err(|error| invalid(error.to_string()))?,
+        })
+    }
+
+    /// The name without tag and digest.
+    pub fn repository(&self) -> String {
+        format!("{}/{}", self.registry, self.path)
+    }
+}
+
+impl fmt::Display for Reference {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.digest {
+            Some(digest) => write!(f, "{}@{digest}", self.repository()),
+            None => write!(f, "{}:{}", self.repository(), self.tag),
+        }
+    }
+}

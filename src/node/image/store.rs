@@ -1,0 +1,296 @@
+//! Blobs and names on disk, in OCI image layout.
+//!
+//! Everything is written in `ingest/` and then renamed, and an image is named only once all its
+//! blobs are there. Every operation holds a shared lock on the directory; garbage is collected
+//! under the exclusive lock, whenever that happens to be free after a change.
+
+use std::fs::{self, File};
+use std::io::{self, Read, Write as _};
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
+
+use nix::fcntl::{Flock, FlockArg};
+use serde_json::{Value, json};
+use tempfile::NamedTempFile;
+
+use crate::error::{Error, Result, at};
+use crate::oci::{self, Descriptor, Digest, Hashing, Image, Manifest};
+use crate::reference::Reference;
+
+const BLOBS: &str = "blobs/sha256";
+
+/// A directory of images. It is created by the first change.
+#[derive(Debug, Clone)]
+pub struct Store {
+    pub(crate) dir: PathBuf,
+}
+
+/// A full name, with either a tag or a digest, and its manifest.
+pub(crate) struct Entry {
+    pub name: String,
+    pub manifest: Descriptor,
+}
+
+pub(crate) fn lock(path: &Path, mode: FlockArg) -> Result<Flock<File>> {
+    let file = File::open(path).map_err(at("open", path))?;
+    Flock::lock(file, mode).map_err(|(_, errno)| at("lock", path)(errno.into()))
+}
+
+impl Store {
+    pub fn new(dir: impl Into<PathBuf>) -> Self {
+        Self { dir: dir.into() }
+    }
+
+    /// All images. Like containerd, skips those whose manifest or configuration is unreadable;
+    /// pulling them again repairs them.
+    pub fn list(&self) -> Result<Vec<Image>> {
+        let _lease = self.lease()?;
+        let mut images: Vec<Image> = Vec::new();
+        for entry in self.entries()? {
+            let Ok(image) = self.image(&entry.manifest) else {
+                continue;
+            };
+            let index = images.iter().position(|known| known.id == image.id);
+            let index = index.unwrap_or_else(|| {
+                images.push(image);
+                images.len() - 1
+            });
+            match entry.name.contains('@') {
+                true => images[index].repo_digests.push(entry.name),
+                false => images[index].repo_tags.push(entry.name),
+            }
+        }
+        Ok(images)
+    }
+
+    /// The image with this name, or else with this ID or prefix of an ID. An ambiguous prefix is an
+    /// error; a malformed name finds nothing.
+    pub fn find(&self, name_or_id: &str) -> Result<Option<Image>> {
+        let mut images = self.list()?;
+        if let Ok(name) = Reference::parse(name_or_id).map(|reference| reference.to_string())
+            && let Some(image) = images.iter().find(|image| has_name(image, &name))
+        {
+            return Ok(Some(image.clone()));
+        }
+        let hex = name_or_id.trim_start_matches("sha256:");
+        images.retain(|image| !hex.is_empty() && image.id["sha256:".len()..].starts_with(hex));
+        if images.len() > 1 {
+            return Err(Error::invalid_name(format!(
+                "{name_or_id}: ambiguous digest string"
+            )));
+        }
+        Ok(images.pop())
+    }
+
+    /// Removes an image with all its names, and returns it; `None` if there was none. Its tree
+    /// stays until [`Store::prune_trees`], because containers may be using it.
+    pub fn remove(&self, name_or_id: &str) -> Result<Option<Image>> {
+        let Some(image) = self.find(name_or_id)? else {
+            return Ok(None);
+        };
+        self.change(|| {
+            self.edit(&|entries| entries.retain(|entry| !has_name(&image, &entry.name)))
+        })?;
+        Ok(Some(image))
+    }
+
+    /// Keeps garbage from being collected; `None` if the store doesn't exist yet.
+    pub(crate) fn lease(&self) -> Result<Option<Flock<File>>> {
+        self.dir
+            .exists()
+            .then(|| lock(&self.dir, FlockArg::LockShared))
+            .transpose()
+    }
+
+    /// Runs anything that writes, and cleans up after it.
+    pub(crate) fn change<T>(&self, work: impl FnOnce() -> Result<T>) -> Result<T> {
+        for dir in [self.dir.join(BLOBS), self.ingest()] {
+            fs::create_dir_all(&dir).map_err(at("mkdir", &dir))?;
+        }
+        let result = self.lease().and_then(|_lease| work());
+        // If the store is busy, a later change does it.
+        let _ = self.collect_garbage();
+        result
+    }
+
+    fn collect_garbage(&self) -> Result<()> {
+        let _alone = lock(&self.dir, FlockArg::LockExclusiveNonblock)?;
+        for leftover in fs::read_dir(self.ingest())? {
+            crate::layer::remove(&leftover?.path())?;
+        }
+        let mut used = Vec::new();
+        for entry in self.entries()? {
+            used.push(self.blob(&entry.manifest.digest));
+            used.extend(
+                self.manifest(&entry.manifest)?
+                    .blobs()
+                    .map(|blob| self.blob(&blob.digest)),
+            );
+        }
+        for blob in fs::read_dir(self.dir.join(BLOBS))? {
+            let path = blob?.path();
+            if !used.contains(&path) {
+                fs::remove_file(path)?;
+            }
+        }
+        Ok(())
+    }
+
+    pub(crate) fn ingest(&self) -> PathBuf {
+        self.dir.join("ingest")
+    }
+
+    pub(crate) fn blob(&self, digest: &Digest) -> PathBuf {
+        self.dir.join(BLOBS).join(digest.hex())
+    }
+
+    pub(crate) fn open_blob(&self, blob: &Descriptor) -> Result<File> {
+        let path = self.blob(&blob.digest);
+        File::open(&path).map_err(at("open", &path))
+    }
+
+    /// Whether the blob is there and intact. Blobs aren't synced, so a power cut can damage them.
+    pub(crate) fn has(&self, blob: &Descriptor) -> bool {
+        self.open_blob(blob).is_ok_and(|mut file| {
+            Hashing::new(&mut file)
+                .finish()
+                .is_ok_and(|digest| digest == blob.digest)
+        })
+    }
+
+    /// Stores a blob if its size and digest are as described.
+    pub(crate) fn put(&self, blob: &Descriptor, reader: &mut dyn Read) -> Result<()> {
+        let mut file = self.temporary()?;
+        let mut limited = reader.take(blob.size_bytes.saturating_add(1));
+        let mut hashing = Hashing::new(&mut limited);
+        let copied = io::copy(&mut hashing, file.as_file_mut());
+        let size = copied.map_err(|error| Error::from(error).context("failed to copy"))?;
+        let digest = hashing.finish()?;
+        let mismatch = if size != blob.size_bytes {
+            format!("size {size}, expected {}", blob.size_bytes)
+        } else if digest != blob.digest {
+            format!("digest {digest}, expected {}", blob.digest)
+        } else {
+            return publish(file, &self.blob(&digest));
+        };
+        let kinds = ["manifest", "index", "config"];
+        let kind = kinds
+            .into_iter()
+            .find(|kind| blob.media_type.contains(kind));
+        Err(Error::other(format!(
+            "failed commit on ref \"{}-{}\": unexpected commit {mismatch}: failed precondition",
+            kind.unwrap_or("layer"),
+            blob.digest
+        )))
+    }
+
+    pub(crate) fn put_bytes(&self, media_type: &str, mut bytes: &[u8]) -> Result<Descriptor> {
+        let blob = Descriptor::of(media_type, bytes);
+        if !self.has(&blob) {
+            self.put(&blob, &mut bytes)?;
+        }
+        Ok(blob)
+    }
+
+    pub(crate) fn temporary(&self) -> Result<NamedTempFile> {
+        Ok(NamedTempFile::new_in(self.ingest())?)
+    }
+
+    pub(crate) fn document(&self, blob: &Descriptor) -> Result<Value> {
+        oci::read_json(&mut self.open_blob(blob)?)
+    }
+
+    pub(crate) fn manifest(&self, blob: &Descriptor) -> Result<Manifest> {
+        Manifest::parse(&self.document(blob)?)
+    }
+
+    pub(crate) fn image(&self, manifest: &Descriptor) -> Result<Image> {
+        let manifest = self.manifest(manifest)?;
+        Ok(Image::new(&manifest, self.document(&manifest.config)?))
+    }
+
+    pub(crate) fn entries(&self) -> Result<Vec<Entry>> {
+        let path = self.dir.join("index.json");
+        let mut file = match File::open(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+            other => other.map_err(at("open", &path))?,
+        };
+        let entry = |item: &Value| {
+            let name = oci::text(&item["annotations"][oci::NAME]).into();
+            Ok(Entry {
+                name,
+                manifest: Descriptor::parse(item)?,
+            })
+        };
+        oci::read_json(&mut file)
+            .and_then(|index| oci::list(&index["manifests"]).iter().map(entry).collect())
+            .map_err(|error| error.context(&format!("{} is damaged", path.display())))
+    }
+
+    /// Points a name at a manifest. `origin` is the digest that the name resolved to.
+    pub(crate) fn tag(
+        &self,
+        name: &Reference,
+        origin: &Digest,
+        manifest: &Descriptor,
+    ) -> Result<Image> {
+        let image = self.image(manifest)?;
+        self.edit(&|entries| {
+            for name in [name.to_string(), format!("{}@{origin}", name.repository())] {
+                match entries.iter_mut().find(|entry| entry.name == name) {
+                    Some(entry) => entry.manifest = manifest.clone(),
+                    None => entries.push(Entry {
+                        name,
+                        manifest: manifest.clone(),
+                    }),
+                }
+            }
+        })?;
+        Ok(self.find(&image.id)?.unwrap_or(image))
+    }
+
+    fn edit(&self, change: &dyn Fn(&mut Vec<Entry>)) -> Result<()> {
+        // The index is replaced, so it can't carry the lock itself.
+        let _writer = lock(&self.dir.join(BLOBS), FlockArg::LockExclusive)?;
+        let mut entries = self.entries()?;
+        change(&mut entries);
+        let mut manifests = Vec::new();
+        for entry in entries {
+            let mut item = entry.manifest.to_json();
+            item["annotations"][oci::NAME] = entry.name.into();
+            manifests.push(item);
+        }
+        self.replace("oci-layout", &json!({"imageLayoutVersion": "1.0.0"}))?;
+        self.replace(
+            "index.json",
+            &json!({"schemaVersion": 2, "manifests": manifests}),
+        )
+    }
+
+    fn replace(&self, name: &str, document: &Value) -> Result<()> {
+        let (path, bytes) = (self.dir.join(name), document.to_string().into_bytes());
+        if bytes.len() as u64 > oci::MAX_DOCUMENT_BYTES {
+            return Err(Error::other("the image store's index is full"));
+        }
+        if fs::read(&path).is_ok_and(|old| old == bytes) {
+            return Ok(());
+        }
+        let mut file = self.temporary()?;
+        file.write_all(&bytes)?;
+        file.as_file().sync_all()?;
+        publish(file, &path)
+    }
+}
+
+fn has_name(image: &Image, name: &String) -> bool {
+    image.repo_tags.contains(name) || image.repo_digests.contains(name)
+}
+
+fn publish(file: NamedTempFile, path: &Path) -> Result<()> {
+    // A node's root, who reads the user's store, may be another user on the host.
+    file.as_file()
+        .set_permissions(fs::Permissions::from_mode(0o644))?;
+    file.persist(path)
+        .map_err(|failure| at("rename", path)(failure.error))?;
+    Ok(())
+}

@@ -1,0 +1,77 @@
+use super::*;
+use crate::Sources;
+
+fn pull(store: &Store, name: &str) -> Result<Image> {
+    store.pull(
+        name,
+        &Sources {
+            recipes: true,
+            ..Sources::default()
+        },
+    )
+}
+
+#[test]
+fn every_recipe_contains_its_command() {
+    for (names, _) in crate::recipes() {
+        let (_dir, store) = new_store();
+        let name = match kube_api::image::repository(names[0]) {
+            "etcd" => format!("{}:3.5.16-0", names[0]),
+            name @ "kube-apiserver" => kube_api::version::Version::default().image(name),
+            _ => names[0].into(),
+        };
+        let image = pull(&store, &name).unwrap();
+        let command = image
+            .config
+            .entrypoint
+            .first()
+            .or(image.config.cmd.first())
+            .unwrap();
+        let path = crate::layer::clean(&Path::new("/usr/local/bin").join(command));
+        let is_there = store
+            .unpack(&image)
+            .unwrap()
+            .join(&path)
+            .symlink_metadata()
+            .is_ok();
+        assert!(
+            is_there || path.ends_with("sh") || path.ends_with("bash"),
+            "{name}"
+        );
+    }
+}
+
+#[test]
+fn recipes_have_no_unknown_keys() {
+    let known = "names from versions limitation entrypoint cmd user working_dir stop_signal env ports \
+        volumes users groups directories applets busybox from_host unavailable files links";
+    for (name, recipe) in crate::recipe::RECIPES.iter() {
+        for key in recipe.as_table().unwrap().keys() {
+            assert!(known.split(' ').any(|known| known == key), "{name}.{key}");
+        }
+    }
+}
+
+#[test]
+fn the_tag_selects_version_and_base() {
+    let (_dir, store) = new_store();
+    for (tag, version, base) in [
+        ("1.27", "1.27.5", "VERSION_ID=\"13\""),
+        ("1.7.9", "1.7.9", "debian"),
+        ("stable-alpine", "1.28.0", "alpine"),
+    ] {
+        let image = pull(&store, &format!("nginx:{tag}")).unwrap();
+        assert_eq!(image.config.env[1], format!("NGINX_VERSION={version}"));
+        let release = store.unpack(&image).unwrap().join("etc/os-release");
+        assert!(fs::read_to_string(release).unwrap().contains(base), "{tag}");
+    }
+    for (name, error) in [
+        ("nginx:1.999", "docker.io/library/nginx:1.999: not found"),
+        ("ngnix", "pull access denied"),
+        ("Nginx", "must be lowercase"),
+        ("mongo", "not built into kubedrill"),
+        ("example.com/nginx", "not built into kubedrill"),
+    ] {
+        assert_fails(pull(&store, name), error);
+    }
+}
