@@ -46,6 +46,7 @@ fn applet(name: &OsStr) -> Option<Applet> {
         "sandbox-fabric" | "sandbox-init" | "sandbox-enter" | "sandbox-container" => {
             sandbox::run_internal
         }
+        "busybox" => applets::run,
         "grade-inside" => cli::run_grader,
         _ => return None,
     })
@@ -98,6 +99,11 @@ fn main() -> ExitCode {
         if called.to_str().is_some_and(cli::is_word) {
             args[0] = called;
             return cli::run_word(args);
+        }
+        // The images' programs run only through links: `kubedrill pause` must not hang.
+        if called.to_str().is_some_and(applets::exists) {
+            args[0] = called;
+            return applets::run(args);
         }
         if let Some(run) = applet(&called) {
             args[0] = called;

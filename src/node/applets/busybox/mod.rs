@@ -1,0 +1,38 @@
+//! BusyBox's network tools, which hosts often lack. Reference: BusyBox 1.35.
+
+mod httpd;
+mod nc;
+mod nslookup;
+mod wget;
+
+use std::os::unix::process::CommandExt as _;
+use std::process::Command;
+
+use crate::process::Outcome;
+
+/// The first argument is the tool. It may be a path: that of a script with us as its interpreter.
+pub fn run(args: &[String]) -> Outcome {
+    let Some((tool, args)) = args
+        .split_first()
+        .filter(|(tool, _)| !tool.starts_with('-'))
+    else {
+        println!(
+            "kubedrill's built-in BusyBox has httpd, nc, nslookup and wget. Other commands are the host's."
+        );
+        return Ok(0);
+    };
+    match tool.rsplit('/').next().unwrap_or_default() {
+        "httpd" => httpd::run(args),
+        "nc" => nc::run(args),
+        "nslookup" => nslookup::run(args),
+        "wget" => wget::run(args),
+        name => {
+            // A script that names us as its interpreter would come back here for ever.
+            if name == tool {
+                let _ = Command::new(name).args(args).exec();
+            }
+            eprintln!("{name}: applet not found");
+            Ok(127)
+        }
+    }
+}

@@ -1,0 +1,65 @@
+//! The programs in the built-in images: small stand-ins for nginx, Apache, Redis, BusyBox's network
+//! tools and others. Each refuses by name what it doesn't implement.
+//!
+//! They use blocking sockets and a thread per connection, which is cheap to compile and to start.
+#![forbid(unsafe_code)]
+
+mod busybox;
+mod databases;
+mod demos;
+mod getopt;
+mod httpd;
+mod nginx;
+mod process;
+mod redis;
+mod stress;
+mod web;
+
+use std::ffi::OsString;
+use std::process::ExitCode;
+
+use crate::process::Outcome;
+
+/// Takes the arguments without the program's name.
+type Applet = fn(&[String]) -> Outcome;
+
+fn find(name: &str) -> Option<Applet> {
+    Some(match name {
+        "busybox" => busybox::run,
+        "echoserver" => demos::echoserver,
+        "hpa-example" => demos::hpa_example,
+        "http-echo" => demos::http_echo,
+        "httpd" => httpd::run,
+        "mariadb-admin" | "mysqladmin" => databases::mysqladmin,
+        "mariadbd" => |args| databases::mysqld("mariadbd", args),
+        "mysqld" => |args| databases::mysqld("mysqld", args),
+        "nginx" => nginx::run,
+        "pause" => process::pause,
+        "pg_isready" => databases::pg_isready,
+        "postgres" => databases::postgres,
+        "redis-cli" => redis::cli::run,
+        "redis-server" => redis::run,
+        "stress" => stress::run,
+        _ => return None,
+    })
+}
+
+/// Whether [`run`] knows this program.
+pub fn exists(name: &str) -> bool {
+    find(name).is_some()
+}
+
+/// Runs the program that `args[0]` names, without a directory.
+pub fn run(args: Vec<OsString>) -> ExitCode {
+    let args: Vec<String> = args
+        .iter()
+        .map(|arg| arg.to_string_lossy().into())
+        .collect();
+    let Some(applet) = args.first().and_then(|name| find(name)) else {
+        return 127.into();
+    };
+    ExitCode::from(applet(&args[1..]).unwrap_or_else(|message| {
+        eprintln!("{message}");
+        1
+    }))
+}

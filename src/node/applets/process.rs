@@ -1,0 +1,235 @@
+//! What the applets share: signals, sockets, log files and error messages.
+
+use std::fs::{self, File};
+use std::io::{self, Write as _};
+use std::net::{SocketAddr, TcpListener, TcpStream, ToSocketAddrs as _};
+use std::os::fd::AsFd as _;
+use std::os::unix::process::CommandExt as _;
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::sync::Arc;
+use std::{env, thread, time::Duration};
+
+use nix::sys::signal::{SigSet, Signal};
+use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
+
+/// An exit status, or a message for standard error and the status 1.
+pub type Outcome = Result<u8, String>;
+
+pub fn unsupported(program: &str, what: &str) -> String {
+    format!("{what} is not supported by kubedrill's built-in {program}")
+}
+
+/// An error as C's `strerror` words it.
+pub fn strerror(error: &io::Error) -> String {
+    error
+        .to_string()
+        .split(" (os error")
+        .next()
+        .unwrap_or_default()
+        .into()
+}
+
+/// The current time in UTC.
+pub fn now(format: &str) -> String {
+    jiff::Timestamp::now().strftime(format).to_string()
+}
+
+pub fn hostname() -> String {
+    nix::unistd::gethostname()
+        .unwrap_or_default()
+        .to_string_lossy()
+        .into()
+}
+
+/// A size such as `64k`, `150M` or `1g`, in powers of 1024.
+pub fn parse_bytes(text: &str) -> Option<u64> {
+    let digits = text.trim_end_matches(char::is_alphabetic);
+    let power = ["", "k", "m", "g"]
+        .iter()
+        .position(|unit| unit.eq_ignore_ascii_case(&text[digits.len()..]))?;
+    digits.parse::<u64>().ok()?.checked_mul(1 << (10 * power))
+}
+
+/// Matches the wildcards `*` and `?`.
+pub fn wildcard(pattern: &str) -> impl Fn(&str) -> bool + use<> {
+    let pattern = regex_lite::escape(pattern)
+        .replace(r"\*", ".*")
+        .replace(r"\?", ".");
+    let regex = regex_lite::Regex::new(&format!("(?s)^{pattern}$"));
+    move |text| regex.as_ref().is_ok_and(|regex| regex.is_match(text))
+}
+
+/// Signals that are received synchronously. Process 1 gets no others.
+pub struct Signals(SigSet);
+
+impl Signals {
+    /// SIGINT, SIGTERM and `others`. Call this before starting any thread.
+    pub fn block(others: &[Signal]) -> Self {
+        let set: SigSet = [Signal::SIGINT, Signal::SIGTERM, Signal::SIGCHLD]
+            .iter()
+            .chain(others)
+            .copied()
+            .collect();
+        set.thread_block().expect("a valid signal set");
+        Self(set)
+    }
+
+    /// Waits for the next one, reaping orphans meanwhile.
+    pub fn next(&self) -> Signal {
+        loop {
+            while waitpid(None, Some(WaitPidFlag::WNOHANG))
+                .is_ok_and(|status| status != WaitStatus::StillAlive)
+            {}
+            match self.0.wait() {
+                Ok(Signal::SIGCHLD) | Err(_) => {}
+                Ok(signal) => return signal,
+            }
+        }
+    }
+}
+
+pub fn pause(_: &[String]) -> Outcome {
+    let name = match Signals::block(&[]).next() {
+        Signal::SIGINT => "Interrupt",
+        _ => "Terminated",
+    };
+    eprintln!("Shutting down, got signal: {name}");
+    Ok(0)
+}
+
+const DAEMON_VARIABLE: &str = "KUBEDRILL_APPLET_DAEMON";
+
+/// Runs this command again in the background, and waits until that calls [`ready`] or fails.
+/// Returns `None` in the background process.
+pub fn daemonize() -> Option<Outcome> {
+    if env::var_os(DAEMON_VARIABLE).is_some() {
+        return None;
+    }
+    let start = || {
+        // The child's standard input is the writing end.
+        let (reader, writer) = io::pipe()?;
+        let mut args = env::args_os();
+        Command::new("/proc/self/exe")
+            .arg0(args.next().unwrap_or_default())
+            .args(args)
+            .env(
+                DAEMON_VARIABLE,
+                fs::read_to_string("/proc/self/comm")?.trim(),
+            )
+            .stdin(Stdio::from(writer))
+            .process_group(0)
+            .spawn()?;
+        Ok(u8::from(io::read_to_string(reader)?.is_empty()))
+    };
+    Some(start().map_err(|error: io::Error| format!("can't start in the background: {error}")))
+}
+
+/// Releases the process that waits in [`daemonize`], if there is one.
+pub fn ready() {
+    use nix::unistd::{dup2_stderr, dup2_stdin, dup2_stdout, write};
+    if let Ok(name) = env::var(DAEMON_VARIABLE)
+        && let Ok(null) = File::options().read(true).write(true).open("/dev/null")
+    {
+        let _ = fs::write("/proc/self/comm", name);
+        let _ = write(io::stdin(), b"ready");
+        let _ = [dup2_stdout(&null), dup2_stderr(&null), dup2_stdin(&null)];
+    }
+}
+
+/// Sends a signal to the process whose ID is the text of a PID file.
+pub fn signal(pid: &str, signal: Signal) -> io::Result<()> {
+    let pid = pid
+        .trim()
+        .parse()
+        .ok()
+        .filter(|pid| *pid > 0)
+        .ok_or(nix::Error::EINVAL)?;
+    Ok(nix::sys::signal::kill(
+        nix::unistd::Pid::from_raw(pid),
+        signal,
+    )?)
+}
+
+/// Serves connections in the background, until the listener is shut down.
+pub fn accept(listener: TcpListener, serve: Arc<dyn Fn(TcpStream) + Send + Sync>) {
+    thread::spawn(move || {
+        for stream in listener.incoming() {
+            let serve = serve.clone();
+            match stream {
+                // Without a thread, the connection is dropped.
+                Ok(stream) => drop(thread::Builder::new().spawn(move || serve(stream))),
+                Err(error) if error.kind() == io::ErrorKind::InvalidInput => return,
+                Err(_) => thread::sleep(Duration::from_millis(50)),
+            }
+        }
+    });
+}
+
+/// Looks up `host` or `host:port`, preferring IPv4. An empty host and `*` mean any address.
+pub fn resolve(authority: &str, default_port: u16) -> Option<SocketAddr> {
+    let (host, port) = match authority
+        .rsplit_once(':')
+        .filter(|_| !authority.ends_with(']'))
+    {
+        Some((host, port)) => (host, port.parse().ok()?),
+        None => (authority, default_port),
+    };
+    let host = if matches!(host, "" | "*") {
+        "0.0.0.0"
+    } else {
+        host.trim_matches(['[', ']'])
+    };
+    (host, port)
+        .to_socket_addrs()
+        .ok()?
+        .min_by_key(SocketAddr::is_ipv6)
+}
+
+/// Like [`resolve`], but a number alone is a port.
+pub fn listen_address(text: &str) -> Option<SocketAddr> {
+    match text.bytes().all(|byte| byte.is_ascii_digit()) {
+        true => resolve("", text.parse().ok()?),
+        false => resolve(text, 80),
+    }
+}
+
+/// The timeout also applies to every read.
+pub fn connect(address: SocketAddr, timeout: Duration) -> io::Result<TcpStream> {
+    let stream = TcpStream::connect_timeout(&address, timeout)?;
+    stream.set_read_timeout(Some(timeout))?;
+    stream.set_nodelay(true)?;
+    Ok(stream)
+}
+
+pub fn is_timeout(error: &io::Error) -> bool {
+    matches!(
+        error.kind(),
+        io::ErrorKind::TimedOut | io::ErrorKind::WouldBlock
+    )
+}
+
+/// A log file.
+pub struct Log(File);
+
+impl Log {
+    pub fn open(path: &Path) -> io::Result<Self> {
+        // Reopening a standard stream fails if its pipe belongs to another user.
+        Ok(Self(
+            match [path, &path.read_link().unwrap_or_default()].map(Path::to_str) {
+                [Some("/proc/self/fd/1" | "/dev/stdout"), _] | [_, Some("/dev/stdout")] => {
+                    io::stdout().as_fd().try_clone_to_owned()?.into()
+                }
+                [Some("/proc/self/fd/2" | "/dev/stderr"), _] | [_, Some("/dev/stderr")] => {
+                    io::stderr().as_fd().try_clone_to_owned()?.into()
+                }
+                _ => File::options().append(true).create(true).open(path)?,
+            },
+        ))
+    }
+
+    /// A full disk doesn't stop a server.
+    pub fn line(&self, text: &str) {
+        let _ = (&self.0).write_all(format!("{text}\n").as_bytes());
+    }
+}

@@ -1,0 +1,12 @@
+//! HTTP/1.1 for the web servers and wget.
+//!
+//! `net::http` answers as Go does. These programs need their own spelling and order of headers,
+//! their own error pages for bad requests, and a thread of their own to change users in.
+
+pub mod client;
+pub mod files;
+mod message;
+mod server;
+
+pub use message::{Headers, Request, Response, escape_path, http_date, normalize, reason};
+pub use server::{Server, Site, tls_config};
