@@ -63,7 +63,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         ],
     ),
     ("kube/api", &["base/go"]),
-    ("kube/streaming", &["base/net"]),
+    ("kube/streaming", &["base/go", "base/net"]),
     ("kube/component", &["base/go", "base/net", "kube/api"]),
     (
         "kube/client",
@@ -86,6 +86,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "kube/api",
             "kube/client",
             "kube/component",
+            "kube/streaming",
         ],
     ),
     (
@@ -96,6 +97,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "kube/api",
             "kube/client",
             "kube/component",
+            "kube/streaming",
         ],
     ),
     (
@@ -118,7 +120,17 @@ const ARROWS: &[(&str, &[&str])] = &[
             "node/sandbox",
         ],
     ),
-    ("node/cri", &["base/net"]),
+    ("node/cri", &["base/go", "base/net"]),
+    (
+        "node/crictl",
+        &[
+            "base/go",
+            "kube/api",
+            "kube/component",
+            "kube/streaming",
+            "node/cri",
+        ],
+    ),
     (
         "node/runtime",
         &[
@@ -126,6 +138,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "base/net",
             "kube/streaming",
             "node/cri",
+            "node/crictl",
             "node/image",
             "node/sandbox",
         ],
@@ -261,6 +274,7 @@ const BANS: &[Ban] = &[
             "node/kubelet",
             "kube/streaming",
             "node/cri",
+            "node/crictl",
             "node/runtime",
         ],
         words: &[
@@ -290,6 +304,7 @@ const BANS: &[Ban] = &[
             "node/kubelet",
             "kube/streaming",
             "node/cri",
+            "node/crictl",
             "node/runtime",
         ],
         words: &[
@@ -366,6 +381,7 @@ const BANS: &[Ban] = &[
             "etcd/wire",
             "kube/streaming",
             "node/cri",
+            "node/crictl",
             "node/runtime",
         ],
         words: &[

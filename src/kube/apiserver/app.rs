@@ -79,17 +79,6 @@ pub struct Admission {
     pub charging: tokio::sync::Mutex<()>,
 }
 
-/// `count` random characters of the alphabet that generated names use.
-pub fn suffix(count: usize) -> String {
-    const ALPHABET: &[u8] = b"bcdfghjklmnpqrstvwxz2456789";
-    let bytes: [u8; 32] = component::random();
-    bytes
-        .iter()
-        .take(count)
-        .map(|b| char::from(ALPHABET[usize::from(*b) % ALPHABET.len()]))
-        .collect()
-}
-
 impl From<EtcdError> for Failure {
     fn from(error: EtcdError) -> Failure {
         match error {

@@ -24,6 +24,13 @@ pub fn random<const N: usize>() -> [u8; N] {
     bytes
 }
 
+/// Up to 32 random characters of the alphabet that generated names use.
+pub fn random_suffix(length: usize) -> String {
+    const ALPHABET: &[u8] = b"bcdfghjklmnpqrstvwxz2456789";
+    let pick = |byte: u8| char::from(ALPHABET[usize::from(byte) % ALPHABET.len()]);
+    random::<32>().into_iter().take(length).map(pick).collect()
+}
+
 /// A random UUID (version 4).
 pub fn uuid() -> String {
     let mut b: [u8; 16] = random();

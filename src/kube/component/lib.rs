@@ -16,7 +16,7 @@ pub mod token;
 
 use go::klog;
 
-pub use host::{hostname, now, now_micro, random, uuid, version};
+pub use host::{hostname, now, now_micro, random, random_suffix, uuid, version};
 
 /// The main task of a component. An error is logged and ends the process.
 pub type Work = Pin<Box<dyn Future<Output = Result<(), String>>>>;

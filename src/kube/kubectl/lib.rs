@@ -18,9 +18,7 @@ mod mapping;
 mod print;
 mod record;
 mod source;
-mod terminal;
 mod verbs;
-mod websocket;
 mod wrap;
 
 use error::{Error, Outcome};

@@ -14,13 +14,13 @@ use crate::{spdy, upgrade};
 const PROTOCOLS: [&str; 2] = ["v5.channel.k8s.io", "v4.channel.k8s.io"];
 const STREAM_CREATION_TIMEOUT: Duration = Duration::from_secs(30);
 
-const STDIN: u8 = 0;
-const STDOUT: u8 = 1;
-const STDERR: u8 = 2;
-const STATUS: u8 = 3;
-const RESIZE: u8 = 4;
+pub(crate) const STDIN: u8 = 0;
+pub(crate) const STDOUT: u8 = 1;
+pub(crate) const STDERR: u8 = 2;
+pub(crate) const STATUS: u8 = 3;
+pub(crate) const RESIZE: u8 = 4;
 /// Followed by the number of the channel to close.
-const CLOSE: u8 = 255;
+pub(crate) const CLOSE: u8 = 255;
 
 /// The streams that the client asked for.
 #[derive(Clone, Copy)]

@@ -6,6 +6,7 @@
 #![forbid(unsafe_code)]
 
 mod grpc;
+pub mod log;
 pub mod method;
 
 /// The messages, generated from `cri.proto`.
@@ -15,6 +16,18 @@ pub mod v1 {
 
 pub use grpc::{Client, Messages, decode, respond};
 pub use tonic::{Code, Status};
+
+/// `cri.proto` as an encoded `FileDescriptorSet`.
+pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors"));
+
+/// An error as grpc-go prints it.
+pub fn describe(status: Status) -> String {
+    format!(
+        "rpc error: code = {:?} desc = {}",
+        status.code(),
+        status.message()
+    )
+}
 
 /// The outcome of a call.
 pub type Result<T, E = Status> = std::result::Result<T, E>;

@@ -139,32 +139,8 @@ fn two_budgets_for_one_pod_are_an_error() {
 }
 
 #[test]
-fn a_pod_that_nothing_runs_in_is_not_attached_to() {
+fn an_interrupted_run_removes_its_pod() {
     let cluster = Cluster::start();
-    for flags in [
-        &["-i"][..],
-        &["-it", "--rm", "--restart=Never"],
-        &["--attach"],
-    ] {
-        let mut args = vec!["run", "tmp", "--image=busybox"];
-        args.extend(flags);
-        args.extend(["--", "wget", "-O-", "http://web"]);
-        let done = ours(&cluster, &args).output().expect("kubectl runs");
-        assert_eq!(done.status.code(), Some(1), "{flags:?}");
-        assert_eq!(
-            String::from_utf8_lossy(&done.stderr).lines().next(),
-            Some(
-                "error: the container \"tmp\" is simulated: kubedrill has no image of busybox to run commands in"
-            ),
-            "{flags:?}"
-        );
-        assert!(
-            cluster
-                .err(VERSION, &["get", "pod", "tmp"])
-                .contains("NotFound")
-        );
-    }
-    // Whoever waits for one that would run, and gives up, leaves nothing behind.
     cluster.ok(VERSION, &["cordon", "node01"]);
     let args = [
         "run",

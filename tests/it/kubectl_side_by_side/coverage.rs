@@ -9,7 +9,7 @@ use super::{Side, kubectl, read};
 const GROUPS: &str = ",apply,auth,certificate,cluster-info,config,create,create secret,create service,kuberc,plugin,rollout,set,top";
 
 /// The commands that our kubectl refuses.
-const MISSING: [&str; 5] = ["attach", "cp", "debug", "kustomize", "port-forward"];
+const MISSING: [&str; 1] = ["kustomize"];
 
 fn output(side: Side, line: &str) -> String {
     let output = kubectl(side)
@@ -43,7 +43,8 @@ fn every_verb_and_format_has_a_row() {
     let inventory = testkit::recorded("kubectl/inventory", inventory);
     let rows = ["objects", "files", "generators", "verbs"]
         .map(|name| read(&format!("{name}.rows")))
-        .concat();
+        .concat()
+        + &read("../streams/kubectl.rows").replace("\nk ", "\n");
     let rows = rows
         .replace("-n NS ", "")
         .replace("PATH=DIR ", "")

@@ -85,7 +85,7 @@ fn mount_token(pod: &mut Value) {
         .map(str::to_owned);
     let name = existing
         .clone()
-        .unwrap_or_else(|| format!("kube-api-access-{}", crate::app::suffix(5)));
+        .unwrap_or_else(|| format!("kube-api-access-{}", component::random_suffix(5)));
     let mut used = false;
     for field in ["initContainers", "containers"] {
         for container in spec_items(pod, field) {

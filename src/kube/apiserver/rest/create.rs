@@ -7,7 +7,6 @@ use serde_json::{Value, json};
 
 use super::{Answer, Context, admission, codec, escalation, view};
 use crate::admission::Operation;
-use crate::app::suffix;
 use crate::status::Failure;
 
 /// Puts a new object in the namespace of the request.
@@ -38,7 +37,7 @@ fn identify(context: &Context, resource: &Resource, object: &mut Value) -> Resul
             set(
                 object,
                 "metadata.name",
-                json!(format!("{kept}{}", suffix(5))),
+                json!(format!("{kept}{}", component::random_suffix(5))),
             );
         }
     }

@@ -1,14 +1,12 @@
 //! Proxies logs, exec, attach and port-forward to the kubelet's HTTPS port. Upgraded connections
 //! are copied byte for byte.
 
-use bytes::Bytes;
 use http::{Request, Response, StatusCode};
 use kube_api::object::{self, list, text};
 use kube_api::resources::{self, Resource};
 use net::Dialer;
 use net::http::{Incoming, Pool};
 use serde_json::Value;
-use tokio::io::copy_bidirectional;
 use tokio_stream::StreamExt;
 
 use super::{Answer, Body, Context};
@@ -173,22 +171,12 @@ async fn pass_on(
         }
     }
     let onward = onward.body(Body::empty()).map_err(Failure::internal)?;
-    let mut answer = kubelet
-        .send(onward)
-        .await
-        .map_err(|e| Failure::new(500, "InternalError", format!("Get \"{uri}\": {e}")))?;
+    let answer = kubelet.send(onward).await.map_err(|error| match upgrade {
+        true => Failure::new(500, "", format!("error dialing backend: {error}")),
+        false => Failure::new(500, "", format!("Get \"{uri}\": {error}")),
+    })?;
     if answer.status() == StatusCode::SWITCHING_PROTOCOLS {
-        let theirs = net::http::upgrade(answer.extensions_mut());
-        let ours = net::http::upgrade(request.extensions_mut());
-        tokio::spawn(async move {
-            if let (Ok(mut theirs), Ok(mut ours)) = tokio::join!(theirs, ours) {
-                let _ = copy_bidirectional(&mut ours, &mut theirs).await;
-            }
-        });
-        let mut response: Response<Body> = Response::new(super::body(Bytes::new()));
-        *response.status_mut() = StatusCode::SWITCHING_PROTOCOLS;
-        *response.headers_mut() = answer.headers().clone();
-        return Ok(response);
+        return Ok(streaming::client::relay(request.extensions_mut(), answer));
     }
     let status = answer.status();
     if status.is_client_error() || status.is_server_error() {

@@ -1,112 +1,220 @@
-//! Attaching to a Pod, for `kubectl run` with `-i`, `--attach` or `--rm`.
+//! `kubectl attach`, and attaching to the containers that `run` and `debug` create.
+//!
+//! Reference: `kubectl/pkg/cmd/attach` and `kubectl/pkg/cmd/run` of Kubernetes 1.37.
 
-use super::logs;
 use super::until::{self, Verdict};
-use crate::cx::{Cx, say};
+use super::{pods, remote};
+use crate::command::{Action, Arguments, Command};
+use crate::cx::{Cx, put_bytes, say};
 use crate::error::{Error, Outcome, fail};
-use crate::source::Item;
-use kube_api::object::{list, text};
+use crate::flags;
+use crate::source::{self, Item};
+use bytes::Bytes;
+use go::pflag::{Flag, Kind};
+use kube_api::object::{condition_true, flag, int, list, name, namespace, text};
+use kube_api::resources;
 use serde_json::{Value, json};
+use std::time::Duration;
+use streaming::client::DetachKeys;
 
-/// The error for attaching to a simulated container. Only control plane images really run.
-pub fn simulated(pod: &Value) -> Option<String> {
-    let container = list(pod, "spec.containers")
-        .iter()
-        .find(|container| !kube_api::image::runs(text(container, "image")))?;
-    Some(format!(
-        "the container \"{}\" is simulated: kubedrill has no image of {} to run commands in\nNothing was created. To create the Pod anyway, omit -i, -t, --attach and --rm.",
-        text(container, "name"),
-        text(container, "image")
-    ))
-}
+pub const DETACH_KEYS: Flag = Flag::new(
+    "detach-keys",
+    Kind::Text,
+    DetachKeys::DEFAULT,
+    "The keys that end a terminal session and leave the container running.",
+);
 
-/// Streams a Pod's output until it exits. Standard input isn't forwarded. With `--rm`, an interrupt
-/// also deletes the Pod.
-///
-/// # Errors
-/// A request fails, or the container exits with a non-zero status.
-pub async fn follow(cx: &Cx, item: &Item, restart: &str) -> Outcome {
-    let outcome = tokio::select! {
-        outcome = until_its_end(cx, item, restart) => outcome,
-        _ = tokio::signal::ctrl_c() => Err(Error::Exit(INTERRUPTED)),
-    };
-    if cx.bool("rm") {
-        let options =
-            json!({"kind": "DeleteOptions", "apiVersion": "v1", "propagationPolicy": "Background"});
-        cx.client()?.delete(&item.path(), &options).await?;
-        if !cx.bool("quiet") {
-            say(format!(
-                "pod \"{}\" deleted from {} namespace",
-                item.name, item.namespace
-            ))?;
-        }
-    }
-    outcome
-}
+#[rustfmt::skip]
+pub static ATTACH: Command = Command {
+    path: "attach",
+    about: "Attach to a running container",
+    usage: "(POD | TYPE/NAME) -c CONTAINER",
+    flags: &[&[
+        flags::CONTAINER, DETACH_KEYS, flags::POD_RUNNING_TIMEOUT, flags::QUIET, flags::TTY,
+        Flag::new("stdin", Kind::Bool, "false", "Pass standard input to the container's main process.").short('i'),
+    ]],
+    examples: &[
+        ("Watch a container's output from now on", "attach web -c nginx"),
+        ("Return to a shell that was started with 'run -it'", "attach -it toolbox"),
+    ],
+    arguments: Arguments::Pod,
+    action: Action::Run(|cx| Box::pin(run(cx))),
+    ..Command::EMPTY
+};
 
-/// What a shell shows for a program that SIGINT has ended.
+/// The exit status of a program that SIGINT has ended.
 const INTERRUPTED: u8 = 130;
 
-async fn until_its_end(cx: &Cx, item: &Item, restart: &str) -> Outcome {
-    let limit = cx.flags.duration("pod-running-timeout").unwrap_or_default();
-    until::object(cx, item, limit, |state| match state {
-        Some(pod)
-            if matches!(
-                text(pod, "status.phase"),
-                "Running" | "Succeeded" | "Failed"
-            ) =>
-        {
+async fn run(cx: &Cx) -> Outcome {
+    let pod = match cx.args() {
+        [] => return fail("at least 1 argument is required for attach"),
+        args @ ([_] | [_, _]) => pods::of(cx, &args.join("/"), false).await?.remove(0),
+        args => {
+            return fail(format!(
+                "expected POD, TYPE/NAME, or TYPE NAME, (at most 2 arguments) saw {}: [{}]",
+                args.len(),
+                args.join(" ")
+            ));
+        }
+    };
+    if remote::is_completed(&pod) {
+        return fail(format!(
+            "cannot attach a container in a completed pod; current phase is {}",
+            text(&pod, "status.phase")
+        ));
+    }
+    let container = remote::container(&pod, cx.text("container"), cx.bool("quiet"))
+        .map_err(|error| error.behind("cannot attach to the container:"))?;
+    attach(cx, &pod, container).await.map(drop)
+}
+
+/// Returns whether there was any output.
+async fn attach(cx: &Cx, pod: &Value, container: &Value) -> Outcome<bool> {
+    let (verbose, container_name) = (!cx.bool("quiet"), text(container, "name"));
+    if verbose && cx.bool("tty") && !flag(container, "tty") {
+        eprintln!("error: Unable to use a TTY - container {container_name} did not allocate one");
+    }
+    let mut session = remote::session(cx, flag(container, "tty"));
+    if verbose {
+        eprintln!(
+            "All commands and output from this session will be recorded in container logs, \
+             including credentials and sensitive information passed through the command prompt.\n\
+             If you don't see a command prompt, try pressing enter."
+        );
+    }
+    if session.tty {
+        let keys = if cx.flags.has("detach-keys") {
+            cx.text("detach-keys")
+        } else {
+            ""
+        };
+        session.detach_keys = Some(DetachKeys::parse(keys).or_else(fail)?);
+    }
+    remote::stream(cx, remote::target(pod, "attach"), container, &mut session).await?;
+    if verbose && session.tty {
+        let command = format!(
+            "'kubectl attach {} -c {container_name} -n {} -i -t'",
+            name(pod),
+            namespace(pod)
+        );
+        say(
+            match list(pod, "spec.ephemeralContainers").contains(container) {
+                true => format!(
+                    "Session ended, the ephemeral container will not be restarted but may be \
+                 reattached using {command} if it is still running"
+                ),
+                false => format!("Session ended, resume using {command} command"),
+            },
+        )?;
+    }
+    Ok(session.has_output)
+}
+
+async fn log(cx: &Cx, pod: &Value, container: &Value) -> Outcome<Bytes> {
+    let path = remote::target(pod, "log")
+        .with("container", text(container, "name"))
+        .finish();
+    cx.client()?
+        .bytes(http::Method::GET, &path, &[], Bytes::new())
+        .await
+}
+
+/// Prints what a new container has logged so far, and attaches unless it has exited.
+pub async fn to_new(cx: &Cx, pod: &Value, container: &str, has_exited: bool) -> Outcome {
+    let container = remote::container(pod, container, cx.bool("quiet"))?;
+    let earlier = log(cx, pod, container).await;
+    if has_exited {
+        return put_bytes(&earlier?);
+    }
+    let earlier = earlier
+        .inspect_err(|error| eprintln!("warning: couldn't fetch pre-attach logs: {error}"))
+        .unwrap_or_default();
+    put_bytes(&earlier)?;
+    let all = match attach(cx, pod, container).await {
+        Ok(true) => return Ok(()),
+        // A short command may have printed everything between the two requests.
+        Ok(false) => log(cx, pod, container).await.unwrap_or_default(),
+        Err(error @ (Error::Exit(_) | Error::Io(_))) => return Err(error),
+        Err(error) => {
+            eprintln!(
+                "warning: couldn't attach to pod/{}, falling back to streaming logs: {error}",
+                name(pod)
+            );
+            log(cx, pod, container).await?
+        }
+    };
+    put_bytes(all.strip_prefix(&earlier[..]).unwrap_or_default())
+}
+
+/// Watches a Pod until it meets a condition, and returns it. Fails if it is deleted.
+pub async fn wait(
+    cx: &Cx,
+    pod: &Value,
+    timeout: Duration,
+    condition: &dyn Fn(&Value) -> bool,
+) -> Outcome<Value> {
+    let (item, mut latest) = (source::fetched(&resources::PODS, pod.clone()), Value::Null);
+    until::object(cx, &item, timeout, |state| match state {
+        Some(pod) if condition(pod) => {
+            latest = pod.clone();
             Ok(Verdict::Done)
         }
         Some(_) => Ok(Verdict::NotYet),
-        None => fail(format!("pods \"{}\" not found", item.name)),
+        None => fail(format!("pods {:?} not found", item.name)),
     })
     .await?;
-    output(cx, item, restart).await
+    Ok(latest)
 }
 
-async fn output(cx: &Cx, item: &Item, restart: &str) -> Outcome {
-    logs::follow(cx, &item.namespace, &item.name).await?;
-    if restart == "Always" {
-        return Ok(());
+/// For `kubectl run`: attaches to the first object, a Pod, and fails with its exit code. With
+/// `--rm`, deletes all objects afterwards, even after an interrupt.
+pub async fn follow(cx: &Cx, created: &[Item]) -> Outcome {
+    let outcome = tokio::select! {
+        outcome = run_to_completion(cx, &created[0].object) => outcome,
+        _ = tokio::signal::ctrl_c() => Err(Error::Exit(INTERRUPTED)),
+    };
+    for item in created.iter().filter(|_| cx.bool("rm")) {
+        let options =
+            json!({"kind": "DeleteOptions", "apiVersion": "v1", "propagationPolicy": "Background"});
+        match cx.client()?.delete(&item.path(), &options).await {
+            Err(error) if !error.is_not_found() => return Err(error),
+            Ok(_) if !cx.bool("quiet") => say(format!(
+                "{} {:?} deleted from {} namespace",
+                item.res.kind.to_lowercase(),
+                item.name,
+                item.namespace
+            ))?,
+            _ => {}
+        }
     }
-    let mut code = 0;
-    let limit = cx.flags.duration("pod-running-timeout").unwrap_or_default();
-    until::object(cx, item, limit, |state| {
-        let Some(pod) = state else {
-            return Ok(Verdict::Done);
-        };
-        let over = matches!(text(pod, "status.phase"), "Succeeded" | "Failed");
-        let ended = list(pod, "status.containerStatuses")
-            .first()
-            .map(|s| &s["state"]["terminated"]["exitCode"]);
-        code = ended.and_then(Value::as_i64).unwrap_or(0);
-        Ok(if over { Verdict::Done } else { Verdict::NotYet })
+    let Some(pod) = outcome? else { return Ok(()) };
+    let (key, exit) = (
+        kube_api::object::key(&pod),
+        &pod["status"]["containerStatuses"][0]["state"]["terminated"],
+    );
+    let Some(code) = int(exit, "exitCode").filter(|code| *code != 0) else {
+        return fail(format!("pod {key} failed with unknown exit code"));
+    };
+    let report = format!(
+        "pod {key} terminated ({})\n{}",
+        text(exit, "reason"),
+        text(exit, "message")
+    );
+    eprintln!("{}", report.trim_end());
+    Err(Error::Exit(code as u8))
+}
+
+/// Returns the Pod if it has failed.
+async fn run_to_completion(cx: &Cx, pod: &Value) -> Outcome<Option<Value>> {
+    let timeout = cx.flags.duration("pod-running-timeout").unwrap_or_default();
+    let pod = wait(cx, pod, timeout, &|pod| {
+        remote::is_completed(pod) || condition_true(pod, "Ready")
     })
     .await?;
-    if code == 0 {
-        return Ok(());
+    to_new(cx, &pod, "", remote::is_completed(&pod)).await?;
+    if cx.text("restart") == "Always" || cx.bool("leave-stdin-open") {
+        return Ok(None);
     }
-    eprintln!("pod {}/{} terminated (Error)", item.namespace, item.name);
-    // An exit status has eight bits.
-    Err(Error::Exit((code & 0xff) as u8))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::simulated;
-    use serde_json::json;
-
-    #[test]
-    fn only_programs_of_the_control_plane_can_be_attached_to() {
-        let pod = |image: &str| json!({"spec": {"containers": [{"name": "tmp", "image": image}]}});
-        assert_eq!(simulated(&pod("registry.k8s.io/etcd:3.5.16-0")), None);
-        let why = simulated(&pod("busybox")).expect("a refusal");
-        assert!(
-            why.starts_with(
-                "the container \"tmp\" is simulated: kubedrill has no image of busybox to run commands in\n"
-            ),
-            "{why}"
-        );
-    }
+    let pod = wait(cx, &pod, timeout, &remote::is_completed).await?;
+    Ok((text(&pod, "status.phase") == "Failed").then_some(pod))
 }

@@ -3,13 +3,13 @@
 //! Reference: `kubectl/pkg/cmd/logs/logs.go`,
 //! `polymorphichelpers/logsforobject.go` of Kubernetes 1.37.
 
-use super::pods;
+use super::{pods, remote};
 use crate::command::{Action, Arguments, Command};
 use crate::cx::{Cx, put_bytes};
 use crate::error::{Error, Outcome, fail};
 use crate::flags::{self, usage};
 use go::pflag::{Flag, Kind};
-use kube_api::object::{annotation, list, name, text};
+use kube_api::object::{name, text};
 use kube_api::request::Target;
 use kube_api::resources;
 use serde_json::Value;
@@ -94,27 +94,13 @@ async fn run(cx: &Cx) -> Outcome {
     }
     let mut sources = Vec::new();
     for pod in &found {
-        let containers = if cx.bool("all-containers")
-            || everything && container.is_empty() && cx.bool("all-containers")
-        {
+        let containers = if cx.bool("all-containers") {
             pods::containers(pod)
                 .into_iter()
                 .map(|c| name_of(c).to_owned())
                 .collect()
-        } else if container.is_empty() {
-            vec![default(pod)]
         } else {
-            if !pods::containers(pod)
-                .iter()
-                .any(|c| name_of(c) == container)
-            {
-                return fail(format!(
-                    "container {container} is not valid for pod {} out of: {}",
-                    name(pod),
-                    pods::container_names(pod)
-                ));
-            }
-            vec![container.clone()]
+            vec![name_of(remote::container(pod, &container, false)?).to_owned()]
         };
         for container in containers {
             let prefix = if prefix {
@@ -167,35 +153,6 @@ fn check(cx: &Cx, container: &str) -> Outcome {
         return fail("--tail must be greater than or equal to -1");
     }
     Ok(())
-}
-
-/// The container whose logs are meant when none is named.
-fn default(pod: &Value) -> String {
-    let all = pods::containers(pod);
-    let wished = annotation(pod, "kubectl.kubernetes.io/default-container");
-    if !wished.is_empty() {
-        if all.iter().any(|c| name_of(c) == wished) {
-            return wished.to_owned();
-        }
-        eprintln!(
-            "Default container name {} not found in pod {}",
-            go::quote(wished),
-            name(pod)
-        );
-    }
-    let first = list(pod, "spec.containers")
-        .first()
-        .map(name_of)
-        .unwrap_or_default()
-        .to_owned();
-    if all.len() > 1 {
-        eprintln!(
-            "Defaulted container {} out of: {}",
-            go::quote(&first),
-            pods::container_names(pod)
-        );
-    }
-    first
 }
 
 fn path(cx: &Cx, pod: &Value, container: &str, by_selector: bool) -> String {
@@ -281,20 +238,4 @@ async fn copy(cx: &Cx, source: &Source) -> Outcome {
         put_bytes(&whole)?;
     }
     Ok(())
-}
-
-/// Follows a Pod's only container to its end.
-///
-/// # Errors
-/// A request fails.
-pub async fn follow(cx: &Cx, namespace: &str, pod: &str) -> Outcome {
-    let path = resources::PODS.path(namespace, pod) + "/log?follow=true";
-    copy(
-        cx,
-        &Source {
-            path,
-            prefix: String::new(),
-        },
-    )
-    .await
 }

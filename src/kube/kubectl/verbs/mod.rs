@@ -8,7 +8,9 @@ mod certificate;
 mod cluster;
 mod completion;
 mod config;
+mod cp;
 mod create;
+mod debug;
 mod delete;
 mod describe;
 mod diff;
@@ -26,8 +28,10 @@ mod node;
 mod patch;
 pub mod plugin;
 mod pods;
+mod port_forward;
 mod proxy;
 mod reconcile;
+mod remote;
 mod replace;
 mod rollout;
 mod run;
@@ -71,13 +75,13 @@ pub static KUBECTL: Command = Command {
         &node::TAINT,
         &describe::DESCRIBE,
         &logs::LOGS,
-        &Command::unsupported("attach", "the API server has no attach subresource for simulated containers"),
+        &attach::ATTACH,
         &exec::EXEC,
-        &Command::unsupported("port-forward", "port forwarding is not implemented"),
+        &port_forward::PORT_FORWARD,
         &proxy::PROXY,
-        &Command::unsupported("cp", "copy with 'kubectl exec POD -- cat FILE' instead"),
+        &cp::CP,
         &auth::AUTH,
-        &Command::unsupported("debug", "ephemeral containers are not implemented"),
+        &debug::DEBUG,
         &events::EVENTS,
         &diff::DIFF,
         &apply::APPLY,

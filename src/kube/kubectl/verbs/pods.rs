@@ -82,14 +82,27 @@ pub async fn of(cx: &Cx, word: &str, every: bool) -> Outcome<Vec<Value>> {
             selector_text(&object["spec"]["selector"])
         }
         other => {
+            let action = if cx.command == "logs" {
+                "get the logs from"
+            } else {
+                "attach to"
+            };
             return fail(format!(
-                "cannot get the logs from *v1.{other}: selector for *v1.{other} not implemented"
+                "cannot {action} *v1.{other}: selector for *v1.{other} not implemented"
             ));
         }
     };
     let mut pods = by_selector(cx, &selector, &namespace).await?;
-    if pods.is_empty() {
-        return fail("timed out waiting for the condition");
+    let (start, timeout) = (
+        std::time::Instant::now(),
+        cx.flags.duration("pod-running-timeout"),
+    );
+    while pods.is_empty() {
+        if Some(start.elapsed()) >= timeout {
+            return Err(super::until::timed_out());
+        }
+        tokio::time::sleep(std::time::Duration::from_millis(100)).await;
+        pods = by_selector(cx, &selector, &namespace).await?;
     }
     pods.sort_by_key(rank);
     if every {
@@ -107,7 +120,7 @@ pub async fn of(cx: &Cx, word: &str, every: bool) -> Outcome<Vec<Value>> {
 }
 
 /// Smaller is better (`podutils.ByLogging`).
-fn rank(pod: &Value) -> (bool, u8, bool, String) {
+fn rank(pod: &Value) -> (bool, bool, u8, bool, String) {
     let phase = match text(pod, "status.phase") {
         "Running" => 0,
         "Pending" => 2,
@@ -115,6 +128,7 @@ fn rank(pod: &Value) -> (bool, u8, bool, String) {
     };
     (
         text(pod, "spec.nodeName").is_empty(),
+        kube_api::object::deleting(pod),
         phase,
         !condition_true(pod, "Ready"),
         text(pod, "metadata.creationTimestamp").to_owned(),

@@ -72,9 +72,9 @@ pub static RUN: Command = Command {
         flags::POD_RUNNING_TIMEOUT, flags::QUIET, flags::RECORD, flags::RESTART.default("Always"),
         flags::SAVE_CONFIG, flags::TIMEOUT, flags::TTY, flags::WAIT,
         Flag::new("annotations", Kind::Array, "", "An annotation for the Pod, as key=value. Can be repeated."),
-        Flag::new("attach", Kind::Bool, "false", "Attach to the Pod and print its output. Implied by -i. Not supported for simulated images."),
+        Flag::new("attach", Kind::Bool, "false", "Attach to the Pod and print its output. Implied by -i."),
         Flag::new("command", Kind::Bool, "false", "Use everything after -- as the container's command instead of its args."),
-        Flag::new("detach-keys", Kind::Text, "ctrl-p,ctrl-q", flags::NO_EFFECT),
+        attach::DETACH_KEYS,
         Flag::new("env", Kind::Array, "", "An environment variable for the container, as NAME=value. Can be repeated."),
         Flag::new("expose", Kind::Bool, "false", "Also create a Service for the Pod. Requires --port."),
         Flag::new("image-pull-policy", Kind::Text, "", "When to pull the image: Always, IfNotPresent or Never."),
@@ -82,8 +82,8 @@ pub static RUN: Command = Command {
         Flag::new("leave-stdin-open", Kind::Bool, "false", "With -i, keep the container's standard input open after the first attach ends."),
         Flag::new("port", Kind::Text, "", "The port that the container listens on."),
         Flag::new("privileged", Kind::Bool, "false", "Run a privileged container."),
-        Flag::new("rm", Kind::Bool, "false", "Delete the Pod when its container exits. Requires --attach or -i. Not supported for simulated images."),
-        Flag::new("stdin", Kind::Bool, "false", "Keep the container's standard input open and attach to it. Not supported for simulated images.").short('i'),
+        Flag::new("rm", Kind::Bool, "false", "Delete the Pod when its container exits. Requires --attach or -i."),
+        Flag::new("stdin", Kind::Bool, "false", "Keep the container's standard input open and attach to it.").short('i'),
     ]],
     examples: &[
         ("Run an image in a Pod", "run web --image=nginx"),
@@ -268,14 +268,11 @@ async fn run(cx: &Cx) -> Outcome {
     discovery::ensure(cx, 1).await?;
     let pods = &resources::PODS;
     let object = overridden(cx, pods, pod(cx, name, words, restart)?)?;
-    if attached && let Some(why) = attach::simulated(&object) {
-        return fail(why);
-    }
     let created = make(cx, pods, object).await?;
-    if attached {
-        return attach::follow(cx, &source::fetched(pods, created), restart).await;
+    let mut items = vec![source::fetched(pods, created.clone())];
+    if !attached {
+        results.print(pods, &created, "created")?;
     }
-    results.print(pods, &created, "created")?;
     if cx.bool("expose") {
         let services = &resources::SERVICES;
         let port: i64 = cx.text("port").parse().unwrap_or(0);
@@ -289,7 +286,13 @@ async fn run(cx: &Cx) -> Outcome {
             service["metadata"]["labels"] = created["metadata"]["labels"].clone();
         }
         let service = make(cx, services, service).await?;
-        results.print(services, &service, "created")?;
+        if !attached {
+            results.print(services, &service, "created")?;
+        }
+        items.push(source::fetched(services, service));
+    }
+    if attached {
+        attach::follow(cx, &items).await?;
     }
     Ok(())
 }
