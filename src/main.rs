@@ -18,6 +18,7 @@ const LABS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/labs.rs"));
 fn applet(name: &OsStr) -> Option<Applet> {
     Some(match name.to_str()? {
         "apt" | "apt-cache" | "apt-get" => depot::run_apt,
+        "containerd" => runtime::run,
         "crictl" => kubelet::run_crictl,
         "curl" => depot::run_curl,
         "etcd" => |args| in_etcd_line(etcd, args),

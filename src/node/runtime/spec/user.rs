@@ -1,0 +1,92 @@
+//! Resolves a container's user and groups in its image.
+
+use std::path::Path;
+
+use cri::v1::{LinuxContainerSecurityContext, SupplementalGroupsPolicy};
+use sandbox::container::read_in_image;
+
+pub struct User {
+    pub uid: u32,
+    pub gid: u32,
+    pub groups: Vec<u32>,
+    pub home: String,
+}
+
+/// `of_image` is `USER[:GROUP]`, with names or numbers; empty means root.
+pub fn resolve(
+    context: &LinuxContainerSecurityContext,
+    of_image: &str,
+    tree: &Path,
+) -> Result<User, String> {
+    let group = context
+        .run_as_group
+        .map(|gid| gid.value.to_string())
+        .unwrap_or_default();
+    let uid = context.run_as_user.map(|uid| uid.value.to_string());
+    let (user, group) = match (
+        context.run_as_username.as_str(),
+        uid.as_deref(),
+        group.as_str(),
+    ) {
+        ("", None, "") => of_image.split_once(':').unwrap_or((of_image, "")),
+        ("", None, group) => return Err(format!("user group {group:?} is specified without user")),
+        ("", Some(user), group) | (user, _, group) => (user, group),
+    };
+    let user = if user.is_empty() { "0" } else { user };
+    let [users, groups] =
+        ["/etc/passwd", "/etc/group"].map(|path| read_in_image(tree, path).unwrap_or_default());
+    let (users, groups) = (rows(&users, 6), rows(&groups, 4));
+    let account = find(&users, user);
+    let uid = id("users", account.map_or(user, |row| row[2]))?;
+    let gid = id(
+        "groups",
+        match group {
+            "" => account.map_or("0", |row| row[3]),
+            _ => find(&groups, group).map_or(group, |row| row[2]),
+        },
+    )?;
+    let mut extra: Vec<String> = context
+        .supplemental_groups
+        .iter()
+        .map(i64::to_string)
+        .collect();
+    if let (Some(account), SupplementalGroupsPolicy::Merge) =
+        (account, context.supplemental_groups_policy())
+    {
+        let joined = groups
+            .iter()
+            .filter(|row| row[3].split(',').any(|member| member == account[0]));
+        extra.extend(joined.map(|row| row[2].to_owned()));
+    }
+    let mut groups = vec![gid];
+    for gid in extra {
+        let gid = id("groups", &gid)?;
+        if !groups.contains(&gid) {
+            groups.push(gid);
+        }
+    }
+    Ok(User {
+        uid,
+        gid,
+        groups,
+        home: account.map_or("/", |row| row[5]).to_owned(),
+    })
+}
+
+fn rows(text: &str, min_fields: usize) -> Vec<Vec<&str>> {
+    let rows = text.lines().map(|line| line.split(':').collect::<Vec<_>>());
+    rows.filter(|row| row.len() >= min_fields).collect()
+}
+
+/// A number is never looked up as a name: an image could otherwise turn user 1000 into root.
+fn find<'a>(rows: &'a [Vec<&'a str>], key: &str) -> Option<&'a Vec<&'a str>> {
+    let column = if key.parse::<i64>().is_ok() { 2 } else { 0 };
+    rows.iter().find(|row| row[column] == key)
+}
+
+fn id(kind: &str, text: &str) -> Result<u32, String> {
+    match text.parse::<i32>() {
+        Ok(id @ 0..) => Ok(id as u32),
+        _ => Err(format!("no {kind} found for {text:?}")),
+    }
+}

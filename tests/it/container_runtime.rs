@@ -1,0 +1,7 @@
+//! `containerd` on a node, through the CRI. Each test boots a node and runs itself again inside.
+
+mod built_referees;
+mod containers;
+mod lifecycle;
+mod node;
+mod streams;

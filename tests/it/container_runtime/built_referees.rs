@@ -1,0 +1,38 @@
+//! The real crictl and critest as clients. `book/src/runtime.md` discusses the results.
+
+use sandbox::{File, HostBind};
+use testkit::built::reference;
+
+use super::node::Node;
+
+fn run(script: &str) -> String {
+    let node = Node::boot(&|node| {
+        for name in ["crictl", "critest"] {
+            node.binaries
+                .push((name.into(), reference(&format!("k1.37/{name}"))));
+        }
+        let nginx = reference("critest-packages/usr/sbin/nginx");
+        node.binds.push(HostBind {
+            host: nginx.ancestors().nth(3).expect("a parent").into(),
+            node: "/opt/packages".into(),
+            read_only: true,
+        });
+        node.files
+            .push(File::new("/root/registry.py", include_str!("registry.py")));
+    });
+    node.bash(&[include_str!("referees.sh"), script].concat())
+}
+
+#[test]
+#[ignore = "needs critest, and a range of user IDs"]
+fn critest_fails_only_where_the_book_says() {
+    let output = run(&std::env::var("SCRIPT").unwrap_or("critest -ginkgo.no-color".into()));
+    let failed: Vec<_> = output
+        .lines()
+        .filter(|line| line.contains("[FAIL] "))
+        .collect();
+    assert!(
+        matches!(failed[..], [one] if one.contains("public image with digest")),
+        "{failed:#?}"
+    );
+}

@@ -1,0 +1,321 @@
+//! A node with the runtime as a unit, and a blocking client for it.
+
+use std::fs;
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+use cri::method::*;
+use cri::v1::*;
+use prost::Message;
+use sandbox::{Exec, Fabric, FabricSpec, File, NodeSpec};
+
+pub const PATIENCE: Duration = Duration::from_secs(60);
+pub const SOCKET: &str = "/run/containerd/containerd.sock";
+/// Where the program is when the tests run as another user.
+pub const PROGRAM: &str = "KUBEDRILL_TEST_PROGRAM";
+
+const UNIT: &str =
+    "[Service]\nType=notify\nExecStart=/usr/local/bin/containerd\nKillMode=process\n";
+const NETWORK: &str = r#"{"cniVersion":"1.0.0","name":"test","plugins":[{"type":"note"}]}"#;
+/// A CNI plugin that only records its calls.
+const PLUGIN: &str = r#"#!/bin/sh
+echo "$CNI_COMMAND $CNI_IFNAME $(stat -fc %t "$CNI_NETNS") $(cat)" >>/run/cni-calls
+case $CNI_ARGS in *K8S_POD_NAME=full*) echo '{"code":11,"msg":"no addresses"}'; exit 1; esac
+echo '{"ips":[{"address":"10.244.0.7/24"}]}'
+"#;
+
+pub fn program() -> PathBuf {
+    std::env::var_os(PROGRAM).map_or_else(|| env!("CARGO_BIN_EXE_kubedrill").into(), PathBuf::from)
+}
+
+/// A node, seen from the host.
+pub struct Node {
+    pub fabric: Fabric,
+    _dir: tempfile::TempDir,
+}
+
+impl Node {
+    pub fn boot(adjust: &dyn Fn(&mut NodeSpec)) -> Node {
+        let dir = tempfile::tempdir().expect("a directory");
+        let mut spec = FabricSpec::new(dir.path().join("session"));
+        spec.program = program();
+        let mut node = NodeSpec::new("node", spec.subnet.host(150));
+        node.applets = words(&["containerd", "systemctl", "journalctl"]);
+        node.binaries.push((
+            "tests".into(),
+            std::env::current_exe().expect("this program"),
+        ));
+        node.files = vec![
+            File::new("/etc/systemd/system/containerd.service", UNIT),
+            File::new("/etc/cni/net.d/50-test.conflist", NETWORK),
+            File::new("/opt/cni/bin/note", PLUGIN).mode(0o755),
+        ];
+        adjust(&mut node);
+        spec.nodes.push(node);
+        Node {
+            fabric: Fabric::start(&spec).expect("a fabric"),
+            _dir: dir,
+        }
+    }
+
+    /// The output of a script, which is also printed.
+    pub fn bash(&self, script: &str) -> String {
+        let mut command = self
+            .fabric
+            .command("node", &Exec::bash(format!("exec 2>&1; {script}")))
+            .expect("a command");
+        let output = text(
+            &command
+                .stdin(Stdio::null())
+                .output()
+                .expect("output")
+                .stdout,
+        );
+        println!("{output}");
+        output
+    }
+
+    /// Runs the current test on the node.
+    pub fn run_this_test(&self) {
+        let name = std::thread::current()
+            .name()
+            .expect("a test's thread")
+            .to_owned();
+        let output = self.bash(&format!(
+            "/usr/local/lib/kubedrill/bin/tests --exact {name} --include-ignored --nocapture || \
+             journalctl -u containerd -n 10"
+        ));
+        assert!(output.contains("ok. 1 passed"));
+    }
+}
+
+impl Drop for Node {
+    fn drop(&mut self) {
+        let _ = self.fabric.stop();
+        let _ = sandbox::remove_session(self.fabric.session_dir());
+    }
+}
+
+pub fn is_on_node() -> bool {
+    sandbox::container::node_program().is_some()
+}
+
+/// Runs a scenario on a new node, and checks that removing its Pods leaves nothing behind.
+pub fn on_a_node(scenario: fn(&Cri)) {
+    if !is_on_node() {
+        return Node::boot(&|_| {}).run_this_test();
+    }
+    let cri = Cri::start();
+    scenario(&cri);
+    Cri::clean_up();
+}
+
+pub fn text(bytes: &[u8]) -> String {
+    String::from_utf8_lossy(bytes).into_owned()
+}
+
+pub fn words(words: &[&str]) -> Vec<String> {
+    words.iter().map(|word| (*word).to_owned()).collect()
+}
+
+#[track_caller]
+pub fn bash(script: &str) -> String {
+    let output = Command::new("bash")
+        .args(["-ec", script])
+        .output()
+        .expect("bash");
+    assert!(output.status.success(), "{script}: {output:?}");
+    text(&output.stdout)
+}
+
+#[track_caller]
+pub fn eventually(expected: &str, probe: &dyn Fn() -> String) {
+    let start = Instant::now();
+    loop {
+        let found = probe();
+        if found == expected {
+            return;
+        }
+        assert!(start.elapsed() < PATIENCE, "{found:?} is not {expected:?}");
+        std::thread::sleep(Duration::from_millis(10));
+    }
+}
+
+pub fn image(name: &str) -> Option<ImageSpec> {
+    Some(ImageSpec {
+        image: name.into(),
+        ..Default::default()
+    })
+}
+
+pub fn pod(name: &str, pid: NamespaceMode) -> RunPodSandboxRequest {
+    let mut request = RunPodSandboxRequest::default();
+    let config = request.config.get_or_insert_default();
+    config.metadata.get_or_insert_default().name = name.into();
+    config.hostname = name.into();
+    config.log_directory = format!("/var/log/pods/{name}");
+    let security = config
+        .linux
+        .get_or_insert_default()
+        .security_context
+        .get_or_insert_default();
+    security.privileged = true;
+    security
+        .namespace_options
+        .get_or_insert_default()
+        .set_pid(pid);
+    request
+}
+
+pub fn container(name: &str, script: &str) -> ContainerConfig {
+    ContainerConfig {
+        metadata: Some(ContainerMetadata {
+            name: name.into(),
+            attempt: 0,
+        }),
+        image: image("debian"),
+        command: words(&["bash", "-c", script]),
+        log_path: name.into(),
+        ..Default::default()
+    }
+}
+
+pub struct Cri {
+    executor: tokio::runtime::Runtime,
+    pub client: cri::Client,
+}
+
+impl Cri {
+    pub fn start() -> Cri {
+        bash("systemctl start containerd");
+        let cri = Cri::connect();
+        cri.pull("debian");
+        cri
+    }
+
+    pub fn connect() -> Cri {
+        let executor = tokio::runtime::Builder::new_multi_thread()
+            .worker_threads(1)
+            .enable_all()
+            .build();
+        Cri {
+            executor: executor.expect("tokio"),
+            client: cri::Client::new(SOCKET),
+        }
+    }
+
+    #[track_caller]
+    pub fn wait<T>(&self, future: impl Future<Output = T>) -> T {
+        // Boxed, so that tokio's generic code is compiled once.
+        let mut output = None;
+        let future: std::pin::Pin<Box<dyn Future<Output = ()>>> =
+            Box::pin(async { output = Some(future.await) });
+        let _context = self.executor.enter();
+        self.executor
+            .block_on(tokio::time::timeout(PATIENCE, future))
+            .expect("in time");
+        output.expect("finished")
+    }
+
+    pub fn try_call<Q: Message, R: Message + Default>(
+        &self,
+        method: Method<Q, R>,
+        request: &Q,
+    ) -> Result<R, String> {
+        self.wait(self.client.call(method, request))
+            .map_err(|error| error.message().to_owned())
+    }
+
+    #[track_caller]
+    pub fn call<Q: Message, R: Message + Default>(&self, method: Method<Q, R>, request: &Q) -> R {
+        self.try_call(method, request).expect("a response")
+    }
+
+    pub fn pull(&self, name: &str) {
+        self.call(
+            PULL_IMAGE,
+            &PullImageRequest {
+                image: image(name),
+                auth: None,
+            },
+        );
+    }
+
+    pub fn run_pod(&self, name: &str) -> Id {
+        self.call(RUN_POD_SANDBOX, &pod(name, NamespaceMode::Container))
+    }
+
+    pub fn try_run(&self, pod: &Id, config: ContainerConfig) -> Result<Id, String> {
+        let id = self.try_call(
+            CREATE_CONTAINER,
+            &CreateContainerRequest {
+                pod_sandbox_id: pod.id.clone(),
+                config: Some(config),
+            },
+        )?;
+        self.try_call(START_CONTAINER, &id).map(|_| id)
+    }
+
+    #[track_caller]
+    pub fn run(&self, pod: &Id, config: ContainerConfig) -> Id {
+        self.try_run(pod, config).expect("a container")
+    }
+
+    pub fn status(&self, id: &Id) -> ContainerStatus {
+        let request = InspectRequest {
+            id: id.id.clone(),
+            verbose: false,
+        };
+        self.call(CONTAINER_STATUS, &request)
+            .status
+            .expect("a status")
+    }
+
+    /// Waits for the exit, and returns its reason and code.
+    #[track_caller]
+    pub fn exit(&self, id: &Id) -> String {
+        eventually("CONTAINER_EXITED", &|| {
+            self.status(id).state().as_str_name().into()
+        });
+        let status = self.status(id);
+        format!("{} {}", status.reason, status.exit_code)
+    }
+
+    /// The log's lines, without their prefixes.
+    pub fn log(&self, id: &Id) -> String {
+        let log = fs::read_to_string(self.status(id).log_path).expect("a log");
+        log.split_inclusive('\n')
+            .filter_map(|line| line.splitn(4, ' ').nth(3))
+            .collect()
+    }
+
+    pub fn try_exec(&self, id: &Id, argv: &[&str], timeout: i64) -> Result<String, String> {
+        let response = self.try_call(
+            EXEC_SYNC,
+            &ExecSyncRequest {
+                container_id: id.id.clone(),
+                cmd: words(argv),
+                timeout,
+            },
+        )?;
+        Ok(text(&response.stdout) + &text(&response.stderr))
+    }
+
+    #[track_caller]
+    pub fn exec(&self, id: &Id, script: &str) -> String {
+        self.try_exec(id, &["bash", "-c", script], 0).expect("exec")
+    }
+
+    pub fn clean_up() {
+        let cri = Cri::connect();
+        for pod in cri.call(LIST_POD_SANDBOX, &Default::default()).items {
+            cri.call(REMOVE_POD_SANDBOX, &Id { id: pod.id });
+        }
+        bash("systemctl stop containerd");
+        let leftovers = "grep -E 'containerd|netns' /proc/mounts || true
+            find /run /var/lib/containerd/io.* | grep -E '[0-9a-f]{32}' || true
+            grep -hsxE 'containerd.*|sleep|pause|nginx' /proc/[0-9]*/comm || true";
+        eventually("", &|| bash(leftovers));
+    }
+}
