@@ -19,7 +19,7 @@ fn applet(name: &OsStr) -> Option<Applet> {
     Some(match name.to_str()? {
         "apt" | "apt-cache" | "apt-get" => depot::run_apt,
         "containerd" => runtime::run,
-        "crictl" => kubelet::run_crictl,
+        "crictl" => crictl::run,
         "curl" => depot::run_curl,
         "etcd" => |args| in_etcd_line(etcd, args),
         "etcdctl" => |args| in_etcd_line(etcd_ctl::run_etcdctl, args),
@@ -30,6 +30,7 @@ fn applet(name: &OsStr) -> Option<Applet> {
         "kubeadm" => kubelet::run_kubeadm,
         "kubectl" => kubectl::run,
         "kubelet" => kubelet::run_kubelet,
+        "ptp" => network::run_ptp,
         "service" => sandbox::run_service,
         "systemctl" => sandbox::run_systemctl,
         "journalctl" => sandbox::run_journalctl,

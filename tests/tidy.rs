@@ -111,12 +111,12 @@ const ARROWS: &[(&str, &[&str])] = &[
         "node/kubelet",
         &[
             "base/go",
-            "base/etcd_line",
             "base/net",
             "kube/api",
             "kube/client",
             "kube/component",
-            "node/image",
+            "kube/streaming",
+            "node/cri",
             "node/sandbox",
         ],
     ),
@@ -131,6 +131,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "node/cri",
         ],
     ),
+    ("node/network", &["node/sandbox"]),
     (
         "node/runtime",
         &[
@@ -210,7 +211,6 @@ const MAY_BE_LONG: &[(&str, usize)] = &[
     ("src/etcd/server/server/bootstrap.rs", 900),
     ("src/kube/api/apply.rs", 800),
     ("src/kube/kubectl/client.rs", 800),
-    ("src/node/kubelet/worker.rs", 800),
     ("src/node/sandbox/init/mod.rs", 800),
 ];
 
@@ -234,6 +234,11 @@ struct Ban {
 }
 
 const BANS: &[Ban] = &[
+    Ban {
+        crates: &["node/kubelet"],
+        words: &["ContainerSpec", "Launcher"],
+        why: "the kubelet reaches containers only through the CRI",
+    },
     Ban {
         crates: &[
             "kube/apiserver",

@@ -2,6 +2,7 @@
 //! restarts, observed with `crictl` and `kubectl`.
 
 mod crictl;
+mod pods;
 mod probes;
 mod settings;
 mod versions;
@@ -16,7 +17,7 @@ use crate::support::{Home, UNTIL_OK};
 /// More words for the scripts, beside [`UNTIL_OK`]: `state` is what the runtime says of the newest container of a name.
 const WORDS: &str = r#"
 newest() { crictl ps -a -q --name "^$1\$" | head -n 1; }
-state() { crictl inspect "$(newest "$1")" | sed -n 's/^        "state": "\(.*\)"$/\1/p'; }
+state() { crictl inspect -o go-template --template '{{.status.state}}' "$(newest "$1")"; }
 cd /etc/kubernetes/manifests
 until_ok '[ "$(kubectl -n kube-system get pods --no-headers | wc -l)" -ge 3 ]'
 "#;
@@ -310,11 +311,11 @@ fn containers_outlive_the_kubelet_and_are_taken_over() {
         sleep 0.5
         echo "== started"; crictl ps -q | sort | cmp - /root/before && echo same
         ssh node01 'crictl ps -q | sort > /root/before; systemctl restart kubelet; sleep 0.5
-          echo "== simulated"; crictl ps -q | sort | cmp - /root/before && echo same' </dev/null
+          echo "== worker"; crictl ps -q | sort | cmp - /root/before && echo same' </dev/null
         echo "== restarts"; kubectl get pods -A
         "#,
     );
-    for name in ["stopped", "started", "simulated"] {
+    for name in ["stopped", "started", "worker"] {
         assert!(section(&text, name).contains("same"), "{name}\n{text}");
     }
     assert_eq!(

@@ -206,6 +206,14 @@ impl Session {
         &self.dir
     }
 
+    /// The user's image store, which all sessions share.
+    pub fn images_dir(&self) -> PathBuf {
+        self.dir
+            .parent()
+            .unwrap_or(&self.dir)
+            .with_file_name("images")
+    }
+
     /// The nodes' file systems.
     pub fn fabric_dir(&self) -> PathBuf {
         self.dir.join("fabric")

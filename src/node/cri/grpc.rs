@@ -114,10 +114,14 @@ pub struct Client(Channel);
 impl Client {
     /// `socket` is a path, without `unix://`.
     pub fn new(socket: &str) -> Self {
-        let dialer = Dialer {
+        Self::with_dialer(Dialer {
             address: Address::Unix(socket.to_owned()),
             ..Dialer::tcp("", None)
-        };
+        })
+    }
+
+    /// A client of any gRPC server, for use with [`Client::open`].
+    pub fn with_dialer(dialer: Dialer) -> Self {
         let keepalive = Keepalive {
             interval: Duration::from_secs(600),
             timeout: Duration::from_secs(20),

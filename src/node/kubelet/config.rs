@@ -29,7 +29,14 @@ pub struct Config {
     /// Port of its health endpoint on loopback; 0: none.
     pub healthz_port: u16,
     pub taints: Vec<Value>,
+    /// The runtime's socket, usually as a `unix://` URL.
+    pub runtime_endpoint: String,
+    /// The name servers of Pods. If empty, they use the node's.
+    pub cluster_dns: Vec<String>,
+    pub cluster_domain: String,
 }
+
+const DEFAULT_RUNTIME: &str = "unix:///run/containerd/containerd.sock";
 
 const FLAGS: Table = Table {
     own: &[
@@ -178,42 +185,39 @@ fn decode(text: &str, path: &Path) -> Result<Value, String> {
     }
 }
 
+fn load(path: &Path) -> Result<Value, String> {
+    let name = path.display();
+    std::fs::read_to_string(path)
+        .map_err(|error| {
+            format!(
+                "failed to read kubelet config file {name:?}, error: open {name}: {}",
+                go::errno(&error)
+            )
+        })
+        .and_then(|text| decode(&text, path))
+        .map_err(|why| {
+            format!(
+                "failed to load kubelet config file, path: {name}, error: failed to load Kubelet \
+                 config file {name}, error {why}"
+            )
+        })
+}
+
 impl Config {
     /// Reads the flags and the configuration file. `hostname` is the default node name.
     ///
     /// # Errors
     /// The real kubelet's message for an invalid flag or file.
     pub fn read(flags: &Flags, hostname: &str) -> Result<Self, String> {
-        let file = flags.get("config").map(Path::new);
-        let text = match file {
-            None => String::new(),
-            Some(path) => std::fs::read_to_string(path).map_err(|error| {
-                format!(
-                    "failed to load kubelet config file, path: {0}, error: failed to load Kubelet \
-                     config file {0}, error failed to read kubelet config file {0:?}, error: open \
-                     {0}: {1}",
-                    path.display(),
-                    go::errno(&error)
-                )
-            })?,
-        };
-        let config = match file {
-            None => Value::Null,
-            Some(path) => decode(&text, path).map_err(|why| {
-                format!(
-                    "failed to load kubelet config file, path: {0}, error: failed to load Kubelet \
-                     config file {0}, error {why}",
-                    path.display()
-                )
-            })?,
-        };
+        let config = flags
+            .get("config")
+            .map_or(Ok(Value::Null), |path| load(path.as_ref()))?;
         set_feature_gates(flags, &config)?;
         // The older flag overrides the file.
         let endpoint = flags
             .given("container-runtime-endpoint")
             .unwrap_or(object::text(&config, "containerRuntimeEndpoint"));
-        crate::paths::check_socket(endpoint)
-            .map_err(|why| format!("failed to run Kubelet: {why}"))?;
+
         // Flags override the file.
         let number = |key: &str, flag: &str, default| {
             let port = flags.number(flag, object::int(&config, key).unwrap_or(default));
@@ -243,6 +247,16 @@ impl Config {
             client_ca: path("authentication.x509.clientCAFile", "client-ca-file"),
             port: number("port", "port", 10250)?,
             healthz_port: number("healthzPort", "healthz-port", 10248)?,
+            runtime_endpoint: if endpoint.is_empty() {
+                DEFAULT_RUNTIME
+            } else {
+                endpoint
+            }
+            .into(),
+            cluster_dns: object::strings(&config, "clusterDNS")
+                .map(str::to_owned)
+                .collect(),
+            cluster_domain: object::text(&config, "clusterDomain").into(),
             taints: object::list(&config, "registerWithTaints").to_vec(),
         })
     }

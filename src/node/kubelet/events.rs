@@ -42,8 +42,13 @@ impl Recorder {
         if !object::namespace(about).is_empty() {
             involved["namespace"] = json!(namespace);
         }
-        if !container.is_empty() {
-            involved["fieldPath"] = json!(format!("spec.containers{{{container}}}"));
+        for field in ["initContainers", "containers", "ephemeralContainers"] {
+            if object::list(&about["spec"], field)
+                .iter()
+                .any(|spec| spec["name"] == container)
+            {
+                involved["fieldPath"] = json!(format!("spec.{field}{{{container}}}"));
+            }
         }
         let name = format!("{}.{:x}", object::name(about), now.as_nanosecond());
         let event = json!({

@@ -1,80 +1,63 @@
-//! The sync loop: reconciles the Pods from manifests and from the API with those running here.
+//! The sync loop: gives each Pod from the manifests and from the API a worker.
 
 mod admission;
 mod mirror;
-mod questions;
-
-pub use questions::Question;
 
 use std::{
     collections::{HashMap, HashSet},
-    time::Duration,
+    sync::Arc,
 };
 
-use kube_api::object;
-use kube_api::resources;
-use kube_client::Client;
+use kube_api::{object, resources};
+use kube_client::Change;
 use serde_json::Value;
 use tokio::sync::{mpsc, watch};
 
 use crate::{
-    config::Config,
-    ledger::{Ledger, Record, Sandbox},
-    manifest::CONFIG_MIRROR,
+    context::Context,
+    manifest::{CONFIG_MIRROR, CONFIG_SOURCE, is_static},
     node::Known,
-    pods::Change,
-    state::{self, ContainerState, PodFacts},
+    pods::Pods,
+    state,
     status::Push,
-    worker::{self, Order, Shared, Told},
+    worker::{Handle, Report},
 };
 
-/// How often to garbage-collect deleted Pods.
-const CLEAR_EVERY: Duration = Duration::from_secs(20);
-
-/// A Pod that runs here.
-struct Running {
-    pod: Value,
-    is_static: bool,
-    states: Vec<ContainerState>,
+/// A Pod that has a worker, or had one and is still in the API.
+struct Entry {
+    pod: Arc<Value>,
+    /// The worker's latest report; null before the first.
     status: Value,
-    pod_ip: String,
-    started_at: String,
-    sandbox: Sandbox,
-    orders: mpsc::UnboundedSender<Order>,
-    stopping: bool,
-    /// Whether the Pod has been deleted from the API.
-    gone: bool,
-    /// Whether the Pod reappeared in the API while stopping, as after an etcd restore.
-    back: bool,
+    worker: Handle,
+    /// Whether the worker has torn the Pod down.
+    is_stopped: bool,
+    /// Whether its source no longer has it.
+    is_gone: bool,
 }
 
-impl Running {
-    /// The Pod's record for the ledger.
-    fn record(&self) -> Record {
-        Record {
-            metadata: object::at(&self.pod, "metadata").clone(),
-            is_static: self.is_static,
-            sandbox: self.sandbox.clone(),
-            pod_ip: self.pod_ip.clone(),
-            started_at: self.started_at.clone(),
-            states: self.states.clone(),
-            gone_at: 0,
+impl Entry {
+    fn status(&self) -> &Value {
+        if self.status.is_null() {
+            &self.pod["status"]
+        } else {
+            &self.status
         }
     }
 }
 
 /// The loop's state.
 pub struct Kubelet {
-    config: Config,
-    client: Client,
-    shared: Shared,
+    context: Arc<Context>,
+    reports: mpsc::UnboundedSender<Report>,
     statuses: mpsc::UnboundedSender<Push>,
     node: watch::Receiver<Known>,
-    ledger: Ledger,
+    published: Pods,
     /// By UID; a static Pod's is its hash.
-    running: HashMap<String, Running>,
+    pods: HashMap<String, Entry>,
     /// Static Pods waiting for another Pod of the same name to stop. They start in arrival order.
     pending: Vec<Value>,
+    /// An earlier kubelet's Pods, until their source has said whether it still has them.
+    leftovers: Vec<Value>,
     /// Mirror Pods that the API has, by namespace/name.
     mirrors: HashMap<String, Value>,
     /// Mirror Pods that are being created.
@@ -83,17 +66,6 @@ pub struct Kubelet {
     rejected: HashSet<String>,
     /// Whether the first Pod list has arrived from the API.
     listed: bool,
-    /// Whether the manifests have been read at least once.
-    read: bool,
-    next_ip: u8,
-}
-
-/// The loop's input channels.
-pub struct Sources {
-    pub files: mpsc::UnboundedReceiver<Vec<Value>>,
-    pub changes: mpsc::UnboundedReceiver<Change>,
-    pub told: mpsc::UnboundedReceiver<Told>,
-    pub questions: mpsc::UnboundedReceiver<Question>,
 }
 
 /// The current time in RFC 3339 format.
@@ -101,176 +73,185 @@ fn now() -> String {
     kube_api::time::rfc3339(jiff::Timestamp::now().as_second())
 }
 
-impl Kubelet {
-    pub fn new(
-        config: Config,
-        client: Client,
-        shared: Shared,
-        statuses: mpsc::UnboundedSender<Push>,
-        node: watch::Receiver<Known>,
-        ledger: Ledger,
-    ) -> Self {
-        Self {
-            config,
-            client,
-            shared,
-            statuses,
-            node,
-            ledger,
-            running: HashMap::new(),
-            pending: Vec::new(),
-            mirrors: HashMap::new(),
-            making: HashSet::new(),
-            rejected: HashSet::new(),
-            listed: false,
-            read: false,
-            next_ip: 2,
+/// Starts the tasks that feed the loop, and runs it forever.
+pub async fn run(context: Arc<Context>, published: Pods, leftovers: Vec<Value>) {
+    let (reports, mut reported) = mpsc::unbounded_channel();
+    let (files, mut manifests) = mpsc::unbounded_channel();
+    let (changes, mut changed) = mpsc::unbounded_channel();
+    let (exits, mut exited) = mpsc::unbounded_channel();
+    let (statuses, pushes) = mpsc::unbounded_channel();
+    let (known, node) = watch::channel(Known::default());
+    let Context {
+        config,
+        client,
+        runtime,
+        ..
+    } = &*context;
+    if !config.manifests.as_os_str().is_empty() {
+        tokio::spawn(crate::files::watch(
+            config.manifests.clone(),
+            config.node.clone(),
+            config.file_check,
+            files,
+        ));
+    } else {
+        drop(files);
+    }
+    tokio::spawn(crate::runtime::watch_events(runtime.clone(), exits));
+    tokio::spawn(crate::pods::watch_pods(
+        client.clone(),
+        config.node.clone(),
+        changes,
+    ));
+    tokio::spawn(crate::status::run(client.clone(), pushes));
+    tokio::spawn(crate::node::run(context.clone(), known));
+    let mut kubelet = Kubelet {
+        context,
+        reports,
+        statuses,
+        node,
+        published,
+        leftovers,
+        pods: HashMap::new(),
+        pending: Vec::new(),
+        mirrors: HashMap::new(),
+        making: HashSet::new(),
+        rejected: HashSet::new(),
+        listed: false,
+    };
+    kubelet.set_static(manifests.recv().await.unwrap_or_default());
+    loop {
+        tokio::select! {
+            Some(pods) = manifests.recv() => kubelet.set_static(pods),
+            Some(change) = changed.recv() => {
+                kubelet.check_affinity(&change).await;
+                kubelet.change(change);
+            }
+            Some(report) = reported.recv() => kubelet.receive(report),
+            Some(uid) = exited.recv() => kubelet.wake(uid.as_deref()),
+            Ok(()) = kubelet.node.changed() => kubelet.make_mirrors(),
         }
     }
+}
 
-    /// Runs forever.
-    pub async fn run(mut self, mut sources: Sources) {
-        let mut clear = tokio::time::interval(CLEAR_EVERY);
-        loop {
-            tokio::select! {
-                Some(pods) = sources.files.recv() => self.set_static(pods),
-                Some(change) = sources.changes.recv() => {
-                    self.check_affinity(&change).await;
-                    self.change(change);
-                }
-                Some(told) = sources.told.recv() => self.told(told),
-                Some(question) = sources.questions.recv() => self.answer(question),
-                Ok(()) = self.node.changed() => self.make_mirrors(),
-                _ = clear.tick() => {
-                    self.ledger.clear_gone(jiff::Timestamp::now().as_second());
-                }
+impl Kubelet {
+    /// Wakes one worker, or all.
+    fn wake(&self, uid: Option<&str>) {
+        for (own, entry) in &self.pods {
+            if uid.is_none_or(|uid| uid == own) {
+                entry.worker.wake();
             }
         }
     }
 
     /// Replaces the set of static Pods.
     fn set_static(&mut self, pods: Vec<Value>) {
-        let wanted: Vec<&str> = pods.iter().map(object::uid).collect();
-        let unwanted: Vec<String> = self
-            .running
-            .iter()
-            .filter(|(uid, one)| one.is_static && !wanted.contains(&uid.as_str()))
-            .map(|(uid, _)| uid.clone())
-            .collect();
-        for uid in unwanted {
-            self.stop(&uid, None);
-        }
-        self.pending
-            .retain(|pod| wanted.contains(&object::uid(pod)));
+        self.retain(true, &pods);
+        self.pending.retain(|pod| has(&pods, pod));
+        // Of several manifests with one name, the first gets to run.
+        self.stop_leftovers(true, &|left| {
+            let first = pods
+                .iter()
+                .find(|pod| object::key(pod) == object::key(left));
+            first.is_some_and(|pod| object::uid(pod) == object::uid(left))
+        });
+        self.leftovers.retain(|left| !has(&pods, left));
         for pod in pods {
-            let uid = object::uid(&pod);
-            let runs = self.running.get(uid).is_some_and(|one| !one.stopping);
-            let waits = self.pending.iter().any(|other| object::uid(other) == uid);
-            if runs || waits {
-                continue;
+            let runs = self
+                .pods
+                .get(object::uid(&pod))
+                .is_some_and(|entry| !entry.is_gone);
+            if !runs && !has(&self.pending, &pod) {
+                self.pending.push(pod);
             }
-            let name = object::key(&pod);
-            let taken = self
-                .running
-                .values()
-                .any(|one| object::key(&one.pod) == name);
-            if taken {
+        }
+        self.start_pending();
+    }
+
+    fn has_name(&self, name: &str) -> bool {
+        self.pods
+            .values()
+            .any(|entry| object::key(&entry.pod) == name)
+    }
+
+    fn start_pending(&mut self) {
+        for pod in std::mem::take(&mut self.pending) {
+            if self.has_name(&object::key(&pod)) {
                 self.pending.push(pod);
             } else {
-                self.start(pod, true);
+                self.start(Arc::new(pod));
             }
-        }
-        if !self.read {
-            self.read = true;
-            self.ledger.end_strays(true);
         }
         self.make_mirrors();
     }
 
-    fn start(&mut self, pod: Value, is_static: bool) {
-        if !self.admit(&pod, is_static) {
-            return;
+    /// Stops the static Pods, or the others, that aren't in `wanted`.
+    fn retain(&mut self, of_files: bool, wanted: &[Value]) {
+        let pods = self.pods.values().map(|entry| entry.pod.clone());
+        for pod in pods
+            .filter(|pod| is_static(pod) == of_files && !has(wanted, pod))
+            .collect::<Vec<_>>()
+        {
+            self.vanished(&pod);
         }
-        let uid = object::uid(&pod).to_owned();
-        let left = self.ledger.adopt(&uid).unwrap_or_default();
-        let host_network = object::flag(&pod, "spec.hostNetwork");
-        let pod_ip = match host_network {
-            true => self.config.address.to_string(),
-            false if left.pod_ip.is_empty() => self.new_ip(),
-            false => left.pod_ip,
-        };
-        let (orders, receiver) = mpsc::unbounded_channel();
-        let adopted = left.states;
-        let worker = worker::run(
-            uid.clone(),
-            pod.clone(),
-            adopted.clone(),
-            self.shared.clone(),
-            receiver,
-        );
-        tokio::spawn(worker);
-        let known_start = [
-            left.started_at.as_str(),
-            object::text(&pod, "status.startTime"),
-        ];
-        let started_at = known_start.into_iter().find(|time| !time.is_empty());
-        let sandbox = match left.sandbox.id.as_str() {
-            "" => new_sandbox(&uid, u32::from(!adopted.is_empty())),
-            _ => left.sandbox,
-        };
-        let running = Running {
-            // Unchanged conditions keep their transition times.
-            status: object::at(&pod, "status").clone(),
-            started_at: started_at.map_or_else(now, str::to_owned),
-            pod,
-            is_static,
-            states: adopted,
-            pod_ip,
-            sandbox,
-            orders,
-            stopping: false,
-            gone: false,
-            back: false,
-        };
-        self.running.insert(uid, running);
     }
 
-    /// Allocates a free address in this node's Pod CIDR.
-    fn new_ip(&mut self) -> String {
-        let given = self.node.borrow().pod_cidr.clone();
-        let network = match given.ends_with(".0/24") {
-            true => given,
-            false => crate::pod_network(self.config.address),
-        };
-        let prefix = network.trim_end_matches("0/24").to_owned();
-        for _ in 0..253 {
-            let ip = format!("{prefix}{}", self.next_ip);
-            self.next_ip = match self.next_ip {
-                254.. => 2,
-                ip => ip + 1,
-            };
-            if !self.running.values().any(|one| one.pod_ip == ip) {
-                return ip;
+    fn stop_leftovers(&mut self, of_files: bool, is_wanted: &dyn Fn(&Value) -> bool) {
+        for pod in std::mem::take(&mut self.leftovers) {
+            if is_static(&pod) != of_files {
+                self.leftovers.push(pod);
+            } else if !is_wanted(&pod) && !self.pods.contains_key(object::uid(&pod)) {
+                self.spawn(Arc::new(pod), true);
             }
         }
-        // Not reached within a node's limit of 110 Pods.
-        format!("{prefix}254")
     }
 
-    fn stop(&mut self, uid: &str, grace: Option<u64>) {
-        if let Some(one) = self.running.get_mut(uid)
-            && !one.stopping
+    fn start(&mut self, pod: Arc<Value>) {
+        if object::deleting(&pod)
+            || state::is_terminal(&pod["status"])
+            || self.admit(&pod, is_static(&pod))
         {
-            one.stopping = true;
-            let _ = one.orders.send(Order::Stop { grace });
+            self.spawn(pod.clone(), false);
+            self.publish(object::uid(&pod));
         }
     }
 
-    fn told(&mut self, told: Told) {
-        match told {
-            Told::States { key, states } => self.note(&key, states),
-            Told::Stopped { key } => self.stopped(&key),
-            Told::MirrorMade { name, again } => {
+    fn spawn(&mut self, pod: Arc<Value>, is_gone: bool) {
+        let grace_seconds = (is_gone || object::deleting(&pod)).then(|| grace_seconds(&pod));
+        let worker = Handle::spawn(
+            self.context.clone(),
+            pod.clone(),
+            grace_seconds,
+            self.reports.clone(),
+        );
+        self.pods.insert(
+            object::uid(&pod).into(),
+            Entry {
+                pod,
+                status: Value::Null,
+                worker,
+                is_stopped: false,
+                is_gone,
+            },
+        );
+    }
+
+    fn receive(&mut self, report: Report) {
+        match report {
+            Report::Status { uid, status } => {
+                if let Some(entry) = self.pods.get_mut(&uid) {
+                    entry.status = status;
+                }
+                self.publish(&uid);
+                self.push(&uid);
+            }
+            Report::Stopped { uid } => {
+                if let Some(entry) = self.pods.get_mut(&uid) {
+                    entry.is_stopped = true;
+                }
+                self.settle(&uid);
+            }
+            Report::MirrorCreated { name, again } => {
                 self.making.remove(&name);
                 if again {
                     self.make_mirrors();
@@ -279,185 +260,144 @@ impl Kubelet {
         }
     }
 
-    fn note(&mut self, key: &str, states: Vec<ContainerState>) {
-        let Some(one) = self.running.get_mut(key) else {
-            return;
-        };
-        one.states = states;
-        let facts = PodFacts {
-            host_ip: self.config.address.to_string(),
-            pod_ip: one.pod_ip.clone(),
-            started_at: one.started_at.clone(),
-            now: now(),
-        };
-        let record = one.record();
-        let status = state::status(&one.pod, &one.states, &facts, &one.status);
-        let changed = status != one.status;
-        one.status = status;
-        if changed {
-            self.push(key);
+    /// Shows a Pod to the kubelet's server.
+    fn publish(&self, uid: &str) {
+        if let Some(entry) = self.pods.get(uid).filter(|entry| !entry.is_gone) {
+            let mut pod = (*entry.pod).clone();
+            pod["status"] = entry.status().clone();
+            self.published.insert(pod);
         }
-        self.ledger.note(key, record);
     }
 
     /// Queues a Pod's status for the API.
-    fn push(&self, key: &str) {
-        let Some(one) = self.running.get(key) else {
+    fn push(&self, uid: &str) {
+        let Some(entry) = self.pods.get(uid).filter(|entry| !entry.is_gone) else {
             return;
         };
-        let uid = if one.is_static {
-            match self.mirror_of(one) {
-                Some(mirror) => object::uid(mirror),
-                None => return,
-            }
+        // A Pod that an etcd restore has brought back must not be reported as ended.
+        let is_back = entry.worker.is_stopping() && !object::deleting(&entry.pod);
+        let subject = if is_static(&entry.pod) {
+            self.mirror_of(entry)
         } else {
-            key
+            Some(&*entry.pod)
         };
-        let push = Push {
-            path: path(&one.pod),
-            uid: uid.to_owned(),
-            status: one.status.clone(),
-        };
-        let _ = self.statuses.send(push);
+        if let Some(subject) = subject
+            && !is_back
+            && (entry.is_stopped || !entry.status.is_null())
+        {
+            let _ = self.statuses.send(Push {
+                path: path(subject),
+                uid: object::uid(subject).into(),
+                status: entry.status().clone(),
+                is_final: entry.is_stopped,
+            });
+        }
     }
 
-    fn stopped(&mut self, key: &str) {
-        self.ledger.forget(key);
-        let Some(one) = self.running.remove(key) else {
+    /// If a Pod has been torn down: completes its deletion, forgets it, or starts it again.
+    fn settle(&mut self, uid: &str) {
+        let Some(entry) = self.pods.get(uid).filter(|entry| entry.is_stopped) else {
             return;
         };
-        if !one.is_static {
-            if one.back {
-                self.start(one.pod, false);
-            } else if !one.gone {
-                // All containers have stopped, so complete the deletion.
-                self.delete(&one.pod, key);
+        let pod = entry.pod.clone();
+        if entry.is_gone {
+            self.pods.remove(uid);
+            self.start_pending();
+            let name = object::key(&pod);
+            if let Some(mirror) = self.mirrors.get(&name)
+                && !self.has_name(&name)
+            {
+                self.delete(mirror, object::uid(mirror));
             }
-            return;
+        } else if !object::deleting(&pod) {
+            self.pods.remove(uid);
+            self.start(pod);
+        } else if grace_seconds(&pod) > 0 || !state::is_terminal(&pod["status"]) {
+            self.push(uid);
         }
-        let name = object::key(&one.pod);
-        let next = self
-            .pending
-            .iter()
-            .position(|pod| object::key(pod) == name)
-            .map(|at| self.pending.remove(at));
-        match next {
-            Some(successor) if self.admit(&successor, true) => self.start(successor, true),
-            _ => {
-                if let Some(mirror) = self.mirrors.get(&name) {
-                    self.delete(mirror, object::uid(mirror));
-                }
-            }
-        }
-        self.make_mirrors();
     }
 
     fn change(&mut self, change: Change) {
         match change {
-            Change::Listed(pods) => {
+            Change::Listed(mut pods) => {
                 self.mirrors.clear();
                 self.rejected.clear();
-                let listed: HashSet<&str> = pods.iter().map(object::uid).collect();
-                let gone: Vec<String> = self
-                    .running
-                    .iter()
-                    .filter(|(uid, one)| !one.is_static && !listed.contains(uid.as_str()))
-                    .map(|(uid, _)| uid.clone())
-                    .collect();
-                for uid in gone {
-                    self.vanished(&uid);
-                }
+                self.retain(false, &pods);
+                self.stop_leftovers(false, &|left| has(&pods, left));
+                // Older Pods are admitted first, because they may be running already.
+                pods.sort_by_cached_key(|pod| {
+                    object::text(pod, "metadata.creationTimestamp").to_owned()
+                });
                 for pod in pods {
                     let uid = object::uid(&pod).to_owned();
-                    let known = object::at(&pod, "status").clone();
                     self.apply(pod);
                     // The API may have lost earlier status updates.
-                    if self
-                        .running
-                        .get(&uid)
-                        .is_some_and(|one| !one.states.is_empty() && one.status != known)
-                    {
-                        self.push(&uid);
-                    }
+                    self.push(&uid);
                 }
-                if !self.listed {
-                    self.listed = true;
-                    self.ledger.end_strays(false);
-                }
+                self.listed = true;
                 self.make_mirrors();
             }
             Change::Applied(pod) => self.apply(pod),
-            Change::Deleted(pod) => {
-                if object::annotation(&pod, CONFIG_MIRROR).is_empty() {
-                    self.vanished(object::uid(&pod));
-                } else {
-                    self.mirrors.remove(&object::key(&pod));
-                    self.make_mirrors();
-                }
+            Change::Deleted(pod) if object::annotation(&pod, CONFIG_MIRROR).is_empty() => {
+                self.vanished(&pod)
+            }
+            Change::Deleted(mirror) => {
+                self.mirrors.remove(&object::key(&mirror));
+                self.make_mirrors();
             }
         }
     }
 
-    /// Stops a Pod that no longer exists in the API.
-    fn vanished(&mut self, uid: &str) {
+    /// Stops a Pod that its source no longer has.
+    fn vanished(&mut self, pod: &Value) {
+        let uid = object::uid(pod);
         self.rejected.remove(uid);
-        if let Some(one) = self.running.get_mut(uid) {
-            one.gone = true;
-            one.back = false;
+        self.published.remove(uid);
+        if let Some(entry) = self.pods.get_mut(uid) {
+            entry.is_gone = true;
+            entry.worker.stop(grace_seconds(pod));
         }
-        self.stop(uid, None);
+        self.settle(uid);
     }
 
-    fn apply(&mut self, pod: Value) {
+    fn apply(&mut self, mut pod: Value) {
         if !object::annotation(&pod, CONFIG_MIRROR).is_empty() {
-            self.apply_mirror(pod);
-            return;
+            return self.apply_mirror(pod);
         }
-        let uid = object::uid(&pod).to_owned();
-        let deleting = object::deleting(&pod);
-        let Some(one) = self.running.get_mut(&uid) else {
-            let phase = object::text(&pod, "status.phase");
-            if deleting {
-                self.delete(&pod, &uid);
-            } else if phase != "Succeeded" && phase != "Failed" {
-                self.start(pod, false);
-            }
-            return;
+        object::set_annotation(&mut pod, CONFIG_SOURCE, "api");
+        object::remove(&mut pod, "metadata.managedFields");
+        let pod = Arc::new(pod);
+        let uid = object::uid(&pod);
+        let Some(entry) = self.pods.get_mut(uid) else {
+            return self.start(pod);
         };
-        let edited = one.pod["spec"] != pod["spec"];
-        one.pod = pod;
-        if one.stopping {
-            one.back = !deleting;
-            one.gone = false;
-            return;
-        }
-        if deleting {
-            let grace = object::int(&one.pod, "metadata.deletionGracePeriodSeconds");
-            self.stop(&uid, grace.and_then(|grace| u64::try_from(grace).ok()));
-            return;
-        }
-        if edited {
-            let _ = one.orders.send(Order::Update(Box::new(one.pod.clone())));
+        (entry.pod, entry.is_gone) = (pod.clone(), false);
+        entry.worker.update(pod.clone());
+        if object::deleting(&pod) {
+            entry.worker.stop(grace_seconds(&pod));
         }
         // Detect a status that was overwritten by a controller or an etcd restore.
-        let theirs = |what: &str| object::condition_true(&one.pod, what);
-        let ours = serde_json::json!({ "status": one.status });
-        let differs = object::text(&one.pod, "status.phase") != object::text(&ours, "status.phase")
-            || theirs("Ready") != object::condition_true(&ours, "Ready");
-        // Until the worker's first report, we know no more than the API.
-        let stale = object::text(&one.pod, "status.phase") != "Pending";
-        if differs && stale && !one.states.is_empty() {
-            self.push(&uid);
+        let ours = serde_json::json!({"status": entry.status()});
+        let phase = &pod["status"]["phase"];
+        let differs = *phase != ours["status"]["phase"]
+            || object::condition_true(&pod, "Ready") != object::condition_true(&ours, "Ready");
+        if differs && phase != "Pending" {
+            self.push(uid);
         }
+        self.publish(uid);
+        self.settle(uid);
     }
 }
 
-fn new_sandbox(uid: &str, attempt: u32) -> Sandbox {
-    Sandbox {
-        id: worker::new_id(uid, "sandbox"),
-        attempt,
-        created_at: now(),
-    }
+fn has(pods: &[Value], pod: &Value) -> bool {
+    pods.iter()
+        .any(|other| object::uid(other) == object::uid(pod))
+}
+
+fn grace_seconds(pod: &Value) -> u64 {
+    pod["metadata"]["deletionGracePeriodSeconds"]
+        .as_u64()
+        .unwrap_or(state::grace_seconds(pod))
 }
 
 fn path(pod: &Value) -> String {

@@ -1,45 +1,39 @@
-//! The kubelet: runs control plane containers as real processes, simulates other containers, and
-//! maintains the Node and its Lease.
+//! The kubelet: runs Pods through a CRI runtime, and maintains the Node and its Lease.
 //!
 //! Namespaces and mounts are left to the `sandbox` crate.
 #![forbid(unsafe_code)]
 
+mod action;
 mod backoff;
 mod config;
-mod cri;
-mod crictl;
+mod context;
+mod downward;
 mod events;
 mod files;
-mod image;
 mod kubeadm;
 mod kubelet;
-mod ledger;
+mod logs;
 mod manifest;
 mod node;
 mod paths;
 mod pods;
 mod probe;
+mod runtime;
 mod server;
-mod simulate;
+mod spec;
 mod state;
 mod status;
 mod volumes;
 mod worker;
 
-pub use crictl::run_crictl;
 pub use kubeadm::run_kubeadm;
 
-use std::{ffi::OsString, net::Ipv4Addr, process::ExitCode, time::Duration};
+use std::{ffi::OsString, net::Ipv4Addr, process::ExitCode, sync::Arc, time::Duration};
 
 use kube_client::Client;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::watch;
 
-use crate::{
-    config::Config,
-    kubelet::{Kubelet, Sources},
-    ledger::Ledger,
-    worker::Shared,
-};
+use crate::{config::Config, context::Context, pods::Pods};
 
 /// How long to wait for blocking tasks on exit.
 const LAST_LIMIT: Duration = Duration::from_secs(1);
@@ -86,68 +80,54 @@ pub fn run_kubelet(args: Vec<OsString>) -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    let code = runtime.block_on(run(config));
+    let code = match runtime.block_on(run(config)) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(reason) => {
+            go::klog::error_s("command failed", &[("err", &reason)]);
+            ExitCode::FAILURE
+        }
+    };
     // A container that is being started or removed must not delay the exit.
     runtime.shutdown_timeout(LAST_LIMIT);
     code
 }
 
-async fn run(config: Config) -> ExitCode {
-    let access = match access(&config) {
-        Ok(access) => access,
-        Err(reason) => {
-            go::klog::error_s("command failed", &[("err", &reason)]);
-            return ExitCode::FAILURE;
-        }
-    };
+/// Runs until SIGTERM. The containers keep running after that.
+async fn run(config: Config) -> Result<(), String> {
     let client = Client::new(kube_client::Config {
-        timeout: Some(std::time::Duration::from_secs(10)),
-        ..access
+        timeout: Some(Duration::from_secs(10)),
+        ..access(&config)?
     });
-    let (told, told_rx) = mpsc::unbounded_channel();
-    let (files, files_rx) = mpsc::unbounded_channel();
-    let (changes, changes_rx) = mpsc::unbounded_channel();
-    let (statuses, statuses_rx) = mpsc::unbounded_channel();
-    let (questions, questions_rx) = mpsc::unbounded_channel();
-    let (known, known_rx) = watch::channel(node::Known::default());
-    let shared = Shared {
-        told,
-        recorder: events::Recorder::new(client.clone(), &config.node),
-        logs: paths::log_dir(),
-        address: config.address.to_string(),
-    };
-    let ledger = Ledger::open(ledger::PATH.into());
-    if !config.manifests.as_os_str().is_empty() {
-        let (dir, node) = (config.manifests.clone(), config.node.clone());
-        tokio::spawn(files::watch(dir, node, config.file_check, files));
-    }
-    tokio::spawn(pods::watch(client.clone(), config.node.clone(), changes));
-    tokio::spawn(status::run(client.clone(), statuses_rx));
-    tokio::spawn(node::run(
-        client.clone(),
-        config.clone(),
-        known,
-        shared.recorder.clone(),
-    ));
-    tokio::spawn(cri::run(questions.clone()));
-    tokio::spawn(server::run(config.clone(), questions));
+    let failed = |why: String| format!("failed to run Kubelet: {why}");
+    let (runtime, health) = runtime::connect(&config.runtime_endpoint)
+        .await
+        .map_err(failed)?;
+    let leftovers = runtime::leftovers(&runtime)
+        .await
+        .map_err(|error| failed(cri::describe(error)))?;
+    let mut terminate = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::terminate())
+        .map_err(|error| failed(error.to_string()))?;
+    let (health_sender, health) = watch::channel(health);
+    let (services_sender, services) = watch::channel(None);
+    let pods = Pods::default();
+    tokio::spawn(runtime::monitor(runtime.clone(), health_sender));
+    tokio::spawn(pods::watch_services(client.clone(), services_sender));
+    tokio::spawn(server::run(config.clone(), pods.clone(), runtime.clone()));
+    let recorder = events::Recorder::new(client.clone(), &config.node);
+    let context = Arc::new(Context {
+        config,
+        client,
+        runtime,
+        recorder,
+        health,
+        services,
+    });
     go::klog::info_s("Started kubelet", &[]);
-    let kubelet = Kubelet::new(config, client, shared, statuses, known_rx, ledger);
-    let sources = Sources {
-        files: files_rx,
-        changes: changes_rx,
-        told: told_rx,
-        questions: questions_rx,
-    };
-    let mut terminate =
-        match tokio::signal::unix::signal(tokio::signal::unix::SignalKind::terminate()) {
-            Ok(terminate) => terminate,
-            Err(_) => return ExitCode::FAILURE,
-        };
     tokio::select! {
-        () = kubelet.run(sources) => ExitCode::FAILURE,
-        _ = terminate.recv() => ExitCode::SUCCESS,
+        () = kubelet::run(context, pods, leftovers) => {}
+        _ = terminate.recv() => {}
     }
+    Ok(())
 }
 
 /// Checks the client CA and loads the kubeconfig. On failure the kubelet exits, and its unit keeps

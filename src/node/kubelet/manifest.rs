@@ -10,6 +10,11 @@ pub const CONFIG_SOURCE: &str = "kubernetes.io/config.source";
 pub const CONFIG_SEEN: &str = "kubernetes.io/config.seen";
 pub const CONFIG_MIRROR: &str = "kubernetes.io/config.mirror";
 
+/// Whether a Pod comes from a manifest. The sync loop overwrites the annotation on the API's Pods.
+pub fn is_static(pod: &Value) -> bool {
+    object::annotation(pod, CONFIG_SOURCE) == "file"
+}
+
 /// Parses a manifest. `now` is when the file was seen, in RFC 3339 format.
 ///
 /// # Errors

@@ -1,6 +1,6 @@
 //! Registers the Node, reports its status and renews its Lease.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use kube_api::object;
 use kube_api::resources;
@@ -8,36 +8,46 @@ use kube_client::Client;
 use serde_json::{Value, json};
 use tokio::sync::watch;
 
-use crate::{config::Config, events::Recorder};
+use crate::{config::Config, context::Context, events::Recorder, runtime::Health};
 
 /// The fields of the Node object that the kubelet needs.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Known {
     /// Empty until the node is registered.
     pub uid: String,
-    /// The Pod CIDR; empty if none is assigned.
-    pub pod_cidr: String,
 }
 
 /// How often the lease is renewed, and the status with it.
 const HEARTBEAT: Duration = Duration::from_secs(10);
-pub const RUNTIME_VERSION: &str = "containerd://2.2.0";
 
 /// Registers the node, sends heartbeats, and publishes changes to `known`. As with the real
 /// kubelet, a deleted Node isn't registered again until the kubelet restarts.
-pub async fn run(client: Client, config: Config, known: watch::Sender<Known>, recorder: Recorder) {
+pub async fn run(context: Arc<Context>, known: watch::Sender<Known>) {
+    let Context {
+        client,
+        config,
+        recorder,
+        ..
+    } = &*context;
+    let mut changes = context.health.clone();
     let mut previous = None;
     let mut pause = Duration::from_millis(20);
     let mut failures = 0;
     loop {
         let registered = previous.is_some();
-        let outcome = heartbeat(&client, &config, &known, registered).await;
+        let health = changes.borrow_and_update().clone();
+        let outcome = heartbeat(client, config, &health, &known, registered).await;
         match outcome {
             Ok(node) => {
-                record_events(&recorder, previous.as_ref(), &node);
+                record_events(
+                    recorder,
+                    previous.as_ref(),
+                    &node,
+                    health.problem().is_none(),
+                );
                 previous = Some(node);
                 (pause, failures) = (Duration::from_millis(20), 0);
-                tokio::time::sleep(HEARTBEAT).await;
+                let _ = tokio::time::timeout(HEARTBEAT, changes.changed()).await;
                 continue;
             }
             // Don't log the first quick retries: the API server is probably still starting.
@@ -68,7 +78,7 @@ pub async fn run(client: Client, config: Config, known: watch::Sender<Known>, re
 }
 
 /// Records the kubelet's start and the changes since the previous heartbeat.
-fn record_events(recorder: &Recorder, previous: Option<&Value>, node: &Value) {
+fn record_events(recorder: &Recorder, previous: Option<&Value>, node: &Value, is_ready: bool) {
     let record = |reason: &str, message: &str| recorder.record(node, "", "Normal", reason, message);
     let status_is = |reason: &str| {
         record(
@@ -83,7 +93,11 @@ fn record_events(recorder: &Recorder, previous: Option<&Value>, node: &Value) {
             "Updated Node Allocatable limit across pods",
         );
     }
-    if previous.is_none() || !object::condition_true(node, "Ready") {
+    let was_ready = object::condition_true(node, "Ready");
+    if was_ready && !is_ready {
+        status_is("NodeNotReady");
+    }
+    if is_ready && (previous.is_none() || !was_ready) {
         status_is("NodeHasSufficientMemory");
         status_is("NodeHasNoDiskPressure");
         status_is("NodeHasSufficientPID");
@@ -101,6 +115,7 @@ fn record_events(recorder: &Recorder, previous: Option<&Value>, node: &Value) {
 async fn heartbeat(
     client: &Client,
     config: &Config,
+    health: &Health,
     known: &watch::Sender<Known>,
     registered: bool,
 ) -> Result<Value, kube_client::Error> {
@@ -110,7 +125,10 @@ async fn heartbeat(
         Err(error) if error.is_not_found() && !registered => {
             go::klog::info_s("Attempting to register node", &[("node", &config.node)]);
             let node = client
-                .post_path(&resources::NODES.path("", ""), &registration(config))
+                .post_path(
+                    &resources::NODES.path("", ""),
+                    &registration(config, health),
+                )
                 .await?;
             go::klog::info_s("Successfully registered node", &[("node", &config.node)]);
             node
@@ -119,14 +137,13 @@ async fn heartbeat(
     };
     let now = Known {
         uid: object::uid(&node).to_owned(),
-        pod_cidr: object::text(&node, "spec.podCIDR").to_owned(),
     };
     known.send_if_modified(|known| {
         let changed = *known != now;
         *known = now;
         changed
     });
-    let status = json!({ "status": status(config, object::at(&node, "status")) });
+    let status = json!({ "status": status(config, health, object::at(&node, "status")) });
     client
         .patch_path(&format!("{path}/status"), &status)
         .await?;
@@ -166,7 +183,7 @@ async fn renew_lease(
     }
 }
 
-fn registration(config: &Config) -> Value {
+fn registration(config: &Config, health: &Health) -> Value {
     let labels = json!({
         "beta.kubernetes.io/arch": "amd64",
         "beta.kubernetes.io/os": "linux",
@@ -186,7 +203,7 @@ fn registration(config: &Config) -> Value {
             "name": config.node,
         },
         "spec": { "podCIDR": cidr, "podCIDRs": [cidr] },
-        "status": status(config, &Value::Null),
+        "status": status(config, health, &Value::Null),
     });
     if !config.taints.is_empty() {
         node["spec"]["taints"] = json!(config.taints);
@@ -195,7 +212,7 @@ fn registration(config: &Config) -> Value {
 }
 
 /// The node's status. Unchanged conditions keep their transition times.
-fn status(config: &Config, old: &Value) -> Value {
+fn status(config: &Config, health: &Health, old: &Value) -> Value {
     let now = kube_api::time::rfc3339(jiff::Timestamp::now().as_second());
     let condition = |kind: &str, holds: bool, reason: &str, message: &str| {
         let status = if holds { "True" } else { "False" };
@@ -207,6 +224,15 @@ fn status(config: &Config, old: &Value) -> Value {
             "lastHeartbeatTime": now, "lastTransitionTime": since, "message": message,
             "reason": reason, "status": status, "type": kind,
         })
+    };
+    let ready = match health.problem() {
+        Some(problem) => condition("Ready", false, "KubeletNotReady", &problem),
+        None => condition(
+            "Ready",
+            true,
+            "KubeletReady",
+            "kubelet is posting ready status",
+        ),
     };
     let resources = capacity();
     json!({
@@ -220,13 +246,13 @@ fn status(config: &Config, old: &Value) -> Value {
             condition("MemoryPressure", false, "KubeletHasSufficientMemory", "kubelet has sufficient memory available"),
             condition("DiskPressure", false, "KubeletHasNoDiskPressure", "kubelet has no disk pressure"),
             condition("PIDPressure", false, "KubeletHasSufficientPID", "kubelet has sufficient PID available"),
-            condition("Ready", true, "KubeletReady", "kubelet is posting ready status"),
+            ready,
         ],
         "daemonEndpoints": { "kubeletEndpoint": { "Port": config.port } },
         "nodeInfo": {
             "architecture": "amd64",
             "bootID": read("/proc/sys/kernel/random/boot_id"),
-            "containerRuntimeVersion": RUNTIME_VERSION,
+            "containerRuntimeVersion": if health.is_down { "containerd://Unknown" } else { &health.version },
             "kernelVersion": read("/proc/sys/kernel/osrelease"),
             "kubeProxyVersion": "",
             "kubeletVersion": component::version().to_string(),

@@ -1,28 +1,25 @@
-//! Where the container runtime listens and keeps its logs.
+//! Where the kubelet keeps a Pod's files.
 
 use std::path::PathBuf;
 
-/// Where containerd listens; here the kubelet does.
-pub const SOCKET: &str = "/run/containerd/containerd.sock";
+use kube_api::object;
+use serde_json::Value;
 
-/// Whether an endpoint is the node's; empty is.
-///
-/// # Errors
-/// What clients of the runtime say where nothing listens.
-pub fn check_socket(endpoint: &str) -> Result<(), String> {
-    let path = endpoint.strip_prefix("unix://").unwrap_or(endpoint);
-    let real = path.strip_prefix("/var").unwrap_or(path);
-    if path.is_empty() || real == SOCKET {
-        return Ok(());
-    }
-    Err(format!(
-        "validate service connection: validate CRI v1 runtime API for endpoint {endpoint:?}: rpc \
-         error: code = Unavailable desc = connection error: desc = \"transport: Error while \
-         dialing: dial unix {path}: connect: no such file or directory\""
-    ))
+/// Holds one directory per Pod, named after its UID.
+pub const PODS: &str = "/var/lib/kubelet/pods";
+
+/// The directory with a Pod's volumes, hosts file and termination messages.
+pub fn pod_dir(pod: &Value) -> PathBuf {
+    PathBuf::from(PODS).join(object::uid(pod))
 }
 
-/// Where Pods' logs are.
-pub fn log_dir() -> PathBuf {
-    "/var/log/pods".into()
+/// The file in which one run of a container leaves its termination message.
+pub fn termination_log(pod: &Value, container: &str, attempt: u32) -> PathBuf {
+    pod_dir(pod).join(format!("containers/{container}/{attempt:08x}"))
+}
+
+/// The directory with a Pod's logs.
+pub fn log_dir(pod: &Value) -> PathBuf {
+    let (namespace, name) = (object::namespace(pod), object::name(pod));
+    format!("/var/log/pods/{namespace}_{name}_{}", object::uid(pod)).into()
 }

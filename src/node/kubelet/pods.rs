@@ -1,40 +1,82 @@
-//! Watches the API for this node's Pods.
+//! This node's Pods, and the Services that they are told about.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use kube_api::resources;
-use kube_client::Client;
-use tokio::sync::mpsc;
+use kube_api::{object, resources};
+use kube_client::{Change, Client};
+use parking_lot::Mutex;
+use serde_json::Value;
+use tokio::sync::{mpsc, watch};
 
-pub use kube_client::Change;
+/// The node's Pods with their current status, for the kubelet's server.
+#[derive(Clone, Default)]
+pub struct Pods(Arc<Mutex<BTreeMap<String, Value>>>);
 
-/// Sends changes until the receiver is dropped. While the API is down, retries with a back-off of
-/// up to one second.
-pub async fn watch(client: Client, node: String, changes: mpsc::UnboundedSender<Change>) {
-    let query = format!(
+impl Pods {
+    pub fn list(&self) -> Vec<Value> {
+        self.0.lock().values().cloned().collect()
+    }
+
+    pub fn insert(&self, pod: Value) {
+        self.0.lock().insert(object::uid(&pod).to_owned(), pod);
+    }
+
+    pub fn remove(&self, uid: &str) {
+        self.0.lock().remove(uid);
+    }
+}
+
+/// Sends changes to the Pods that are bound to `node`, forever.
+pub async fn watch_pods(client: Client, node: String, changes: mpsc::UnboundedSender<Change>) {
+    let path = format!(
         "{}?fieldSelector=spec.nodeName%3D{node}",
         resources::PODS.path("", "")
     );
+    reflect(&client, "Pod", &path, &|change| drop(changes.send(change))).await;
+}
+
+/// Keeps the list of all Services up to date, forever. It is `None` until the API has answered.
+pub async fn watch_services(client: Client, services: watch::Sender<Option<Vec<Value>>>) {
+    let report = |change| {
+        services.send_modify(|services| {
+            let services = services.get_or_insert_default();
+            if let Change::Applied(service) | Change::Deleted(service) = &change {
+                services.retain(|other| object::uid(other) != object::uid(service));
+            }
+            match change {
+                Change::Listed(all) => *services = all,
+                Change::Applied(service) => services.push(service),
+                Change::Deleted(_) => {}
+            }
+        })
+    };
+    reflect(
+        &client,
+        "Service",
+        &resources::SERVICES.path("", ""),
+        &report,
+    )
+    .await;
+}
+
+/// While the API is down, retries with a back-off of up to one second.
+async fn reflect(client: &Client, kind: &str, path: &str, report: &(dyn Fn(Change) + Sync)) {
     let mut pause = Duration::from_millis(20);
-    let mut told = String::new();
-    let report = |change| drop(changes.send(change));
+    let mut logged = String::new();
     loop {
-        match client.list_and_watch(&query, &report).await {
+        match client.list_and_watch(path, report).await {
             Ok(()) => {
                 pause = Duration::from_millis(20);
-                told.clear();
+                logged.clear();
             }
             Err(error) => {
-                let error = format!("failed to list *v1.Pod: {error}");
-                if told != error {
+                let error = format!("failed to list *v1.{kind}: {error}");
+                if logged != error {
                     go::klog::error_s("Unhandled Error", &[("err", &error)]);
-                    told = error;
+                    logged = error;
                 }
                 pause = (pause * 5 / 4).min(Duration::from_secs(1));
             }
-        }
-        if changes.is_closed() {
-            return;
         }
         tokio::time::sleep(pause).await;
     }

@@ -1,396 +1,288 @@
-//! Container states, and the Pod status derived from them. No IO: the time is an argument.
+//! The state of a Pod, and the status derived from it. No IO: the time is an argument.
+//!
+//! Sources: `kubelet_pods.go` and `status/generate.go` in `pkg/kubelet` of Kubernetes 1.37.
 
-pub use ::image::full_name as full_image;
+mod container;
+
 use kube_api::object;
-use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-/// How a container ended.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct End {
-    /// 128+N if it was killed by signal N.
-    pub exit_code: i32,
-    /// `Completed`, `Error`, `StartError`…
-    pub reason: String,
-    pub message: String,
-    /// RFC 3339.
-    pub started_at: String,
-    pub finished_at: String,
-    pub container_id: String,
-    /// Which run of the container it was; the first is 0.
-    pub attempt: u32,
-    /// Whether it was removed with `crictl`.
-    #[serde(default)]
-    pub removed: bool,
+use container::explain;
+pub use container::{Container, Problem, Role, Run, is_recursively_read_only, specs};
+
+/// Whether a status is that of a Pod that will never run again.
+pub fn is_terminal(status: &Value) -> bool {
+    matches!(object::text(status, "phase"), "Succeeded" | "Failed")
 }
 
-/// What a container is doing.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Phase {
-    Waiting { reason: String, message: String },
-    Running { started_at: String },
-    Terminated(End),
+/// A Pod as messages name it: `name_namespace(uid)`.
+pub fn full_name(pod: &Value) -> String {
+    format!(
+        "{}_{}({})",
+        object::name(pod),
+        object::namespace(pod),
+        object::uid(pod)
+    )
 }
 
-/// One container of a Pod.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ContainerState {
-    pub name: String,
-    pub image: String,
-    /// Whether it is an init container.
-    pub init: bool,
-    /// Without `containerd://`; empty before the first start.
-    pub id: String,
-    pub phase: Phase,
-    pub last: Option<End>,
-    pub restarts: u32,
-    /// Whether its startup probe has passed, or it has none.
-    pub started: bool,
-    pub ready: bool,
+/// The seconds that a Pod's containers get to stop, unless its deletion says otherwise.
+pub fn grace_seconds(pod: &Value) -> u64 {
+    pod["spec"]["terminationGracePeriodSeconds"]
+        .as_u64()
+        .unwrap_or(30)
 }
 
-impl ContainerState {
-    /// A container that was not started yet.
-    pub fn new(spec: &Value, init: bool) -> Self {
-        Self {
-            name: object::text(spec, "name").to_owned(),
-            image: object::text(spec, "image").to_owned(),
-            init,
-            id: String::new(),
-            phase: Phase::Waiting {
-                reason: "ContainerCreating".into(),
-                message: String::new(),
-            },
-            last: None,
-            restarts: 0,
-            started: false,
-            ready: false,
-        }
-    }
-
-    pub fn is_running(&self) -> bool {
-        matches!(self.phase, Phase::Running { .. })
-    }
-
-    /// Whether it has exited successfully, as an init container must.
-    pub fn is_done(&self) -> bool {
-        matches!(&self.phase, Phase::Terminated(end) if end.exit_code == 0)
-    }
-
-    fn to_json(&self) -> Value {
-        let full_id = |id: &str| match id {
-            "" => String::new(),
-            id => format!("containerd://{id}"),
-        };
-        let ended = |end: &End| {
-            let mut state = json!({
-                "containerID": full_id(&end.container_id),
-                "exitCode": end.exit_code,
-                "finishedAt": end.finished_at,
-                "reason": end.reason,
-                "startedAt": end.started_at,
-            });
-            if !end.message.is_empty() {
-                state["message"] = json!(end.message);
-            }
-            json!({ "terminated": state })
-        };
-        let state = match &self.phase {
-            Phase::Waiting { reason, message } => {
-                let mut waiting = json!({ "reason": reason });
-                if !message.is_empty() {
-                    waiting["message"] = json!(message);
-                }
-                json!({ "waiting": waiting })
-            }
-            Phase::Running { started_at } => json!({ "running": { "startedAt": started_at } }),
-            Phase::Terminated(end) => ended(end),
-        };
-        let image_id = match self.id.as_str() {
-            "" => String::new(),
-            _ => image_id(&self.image),
-        };
-        let mut status = json!({
-            "image": full_image(&self.image),
-            "imageID": image_id,
-            "lastState": self.last.as_ref().map_or_else(|| json!({}), ended),
-            "name": self.name,
-            "ready": self.ready,
-            "restartCount": self.restarts,
-            "started": self.started && self.is_running(),
-            "state": state,
-        });
-        if self.init {
-            status["ready"] = json!(self.is_done());
-            status["started"] = json!(false);
-        }
-        if !self.id.is_empty() {
-            status["containerID"] = json!(full_id(&self.id));
-        }
-        status
-    }
-}
-
-/// A fake digest, derived from the image's name so that all nodes agree.
-pub fn image_id(image: &str) -> String {
-    use sha2::{Digest, Sha256};
-    let full = full_image(image);
-    let repository = match full.rfind(':') {
-        Some(at) if !full[at..].contains('/') => &full[..at],
-        _ => &full,
-    };
-    let digest = crate::manifest::hex(&Sha256::digest(&full));
-    format!("{repository}@sha256:{digest}")
-}
-
-/// The Pod-level inputs to its status.
-#[derive(Debug, Clone, Default)]
-pub struct PodFacts {
+#[derive(Default)]
+pub struct PodState {
+    /// In the order of [`specs`].
+    pub containers: Vec<Container>,
+    /// The ID of its sandbox, while that is ready.
+    pub sandbox: Option<String>,
     pub host_ip: String,
+    /// Empty until it has one. It is kept when the Pod ends.
     pub pod_ip: String,
-    /// RFC 3339.
-    pub started_at: String,
-    pub now: String,
+    /// Why the kubelet ends the Pod.
+    pub failure: Option<Problem>,
+    /// Whether all of it has been stopped for good.
+    pub is_terminated: bool,
 }
 
-/// The Pod's phase (Kubernetes 1.32 `pkg/kubelet/kubelet_pods.go` getPhase).
-pub fn phase(pod: &Value, containers: &[ContainerState]) -> &'static str {
-    let policy = object::text(pod, "spec.restartPolicy");
-    let always = policy.is_empty() || policy == "Always";
-    let mut running = 0;
-    let mut waiting = 0;
-    let mut succeeded = 0;
-    let mut failed = 0;
-    let mut initializing = false;
-    for container in containers {
-        if container.init {
-            match &container.phase {
-                Phase::Terminated(end) if end.exit_code == 0 => {}
-                Phase::Terminated(_) if policy == "Never" => failed += 1,
-                _ => initializing = true,
+/// Whether a condition holds, its reason and its message.
+type Condition = (bool, &'static str, String);
+const HOLDS: Condition = (true, "", String::new());
+
+impl PodState {
+    pub fn with_role(&self, role: Role) -> impl Iterator<Item = &Container> {
+        self.containers.iter().filter(move |one| one.role == role)
+    }
+
+    /// Whether only sidecars and ephemeral containers have anything left to do.
+    pub fn is_finished(&self, pod: &Value) -> bool {
+        self.failure.is_some()
+            || self
+                .with_role(Role::Regular)
+                .all(|one| one.is_finished(pod))
+            || self
+                .with_role(Role::Init)
+                .any(|one| one.is_finished(pod) && one.exit_code() != Some(0))
+    }
+
+    fn phase(&self) -> &'static str {
+        let mut regular = self.with_role(Role::Regular);
+        match self.is_terminated {
+            true if self.failure.is_none() && regular.all(|one| one.exit_code() == Some(0)) => {
+                "Succeeded"
             }
-            continue;
-        }
-        match (&container.phase, &container.last) {
-            (Phase::Running { .. }, _) => running += 1,
-            (Phase::Terminated(end), _) if end.exit_code == 0 => succeeded += 1,
-            (Phase::Terminated(_), _) => failed += 1,
-            // A container waiting to restart counts as running.
-            (Phase::Waiting { .. }, Some(_)) => running += 1,
-            (Phase::Waiting { .. }, None) => waiting += 1,
+            true => "Failed",
+            false if regular.all(|one| one.current.is_some()) => "Running",
+            false => "Pending",
         }
     }
-    match () {
-        () if initializing => "Pending",
-        () if failed > 0 && policy == "Never" && running == 0 => "Failed",
-        () if waiting > 0 => "Pending",
-        () if running > 0 => "Running",
-        () if always => "Running",
-        () if failed == 0 && succeeded > 0 => "Succeeded",
-        () if policy == "OnFailure" => "Running",
-        () => "Failed",
-    }
-}
 
-/// Computes a Pod's status. Conditions that are unchanged from `old` keep their transition times.
-pub fn status(pod: &Value, containers: &[ContainerState], facts: &PodFacts, old: &Value) -> Value {
-    let phase = phase(pod, containers);
-    let done = matches!(phase, "Succeeded" | "Failed");
-    let uninitialized: Vec<&str> = containers
-        .iter()
-        .filter(|one| one.init && !one.is_done())
-        .map(|one| one.name.as_str())
-        .collect();
-    let unready: Vec<&str> = containers
-        .iter()
-        .filter(|one| !one.init && !one.ready)
-        .map(|one| one.name.as_str())
-        .collect();
-    let ready = unready.is_empty() && !done;
-    let why = if done && phase == "Succeeded" {
-        ("PodCompleted", String::new())
-    } else {
+    /// A condition that holds unless a container `fails` it.
+    fn unless(
+        &self,
+        reason: &'static str,
+        adjective: &str,
+        fails: fn(&Container) -> bool,
+    ) -> Condition {
+        let names: Vec<&str> = self
+            .containers
+            .iter()
+            .filter(|one| fails(one))
+            .map(Container::name)
+            .collect();
+        if names.is_empty() {
+            return HOLDS;
+        }
         (
-            "ContainersNotReady",
-            format!("containers with unready status: [{}]", unready.join(" ")),
+            false,
+            reason,
+            format!("containers with {adjective} status: [{}]", names.join(" ")),
         )
-    };
-    let not_initialized = (
-        "ContainersNotInitialized",
-        format!(
-            "containers with incomplete status: [{}]",
-            uninitialized.join(" ")
-        ),
-    );
-    let condition = |kind: &str, holds: bool| {
-        let why = match kind {
-            "Initialized" => &not_initialized,
-            _ => &why,
+    }
+
+    fn initialized(&self) -> Condition {
+        if self.phase() == "Succeeded" {
+            return (true, "PodCompleted", String::new());
+        }
+        if self
+            .with_role(Role::Regular)
+            .any(|one| one.current.is_some())
+        {
+            return HOLDS;
+        }
+        self.unless("ContainersNotInitialized", "incomplete", |one| {
+            match one.role {
+                Role::Init => one.exit_code() != Some(0),
+                role => role == Role::Sidecar && !one.started,
+            }
+        })
+    }
+
+    fn conditions(&self, pod: &Value) -> [(&'static str, Condition); 5] {
+        let containers = match self.phase() {
+            "Succeeded" => (false, "PodCompleted", String::new()),
+            "Failed" => (false, "PodFailed", String::new()),
+            _ => self.unless("ContainersNotReady", "unready", |one| {
+                matches!(one.role, Role::Regular | Role::Sidecar) && !one.ready
+            }),
         };
-        let status = if holds { "True" } else { "False" };
-        let before = object::list(old, "conditions")
-            .iter()
-            .find(|one| object::text(one, "type") == kind && object::text(one, "status") == status);
-        let since = before.map_or(facts.now.as_str(), |one| {
-            object::text(one, "lastTransitionTime")
+        [
+            (
+                "PodReadyToStartContainers",
+                (self.sandbox.is_some(), "", String::new()),
+            ),
+            ("Initialized", self.initialized()),
+            (
+                "Ready",
+                if containers.0 {
+                    readiness_gates(pod)
+                } else {
+                    containers.clone()
+                },
+            ),
+            ("ContainersReady", containers),
+            ("PodScheduled", HOLDS),
+        ]
+    }
+
+    /// The Pod's status. The start time and unchanged conditions' times are taken from `old`.
+    pub fn status(&self, pod: &Value, old: &Value, now: &str) -> Value {
+        let with_generation = |mut value: Value| {
+            if let Some(generation) = object::int(pod, "metadata.generation") {
+                value["observedGeneration"] = generation.into();
+            }
+            value
+        };
+        let conditions = self.conditions(pod).map(|(kind, (holds, reason, message))| {
+            let status = if holds { "True" } else { "False" };
+            let before = object::list(old, "conditions").iter().find(|one| one["type"] == kind && one["status"] == status);
+            let since = before.and_then(|one| one["lastTransitionTime"].as_str()).unwrap_or(now);
+            let condition = json!({"lastProbeTime": null, "lastTransitionTime": since, "status": status, "type": kind});
+            with_generation(explain(condition, reason, &message))
         });
-        let mut condition = json!({
-            "lastProbeTime": null, "lastTransitionTime": since, "status": status, "type": kind,
-        });
-        if !holds {
-            condition["reason"] = json!(why.0);
-            if !why.1.is_empty() {
-                condition["message"] = json!(why.1);
+        let mut status = with_generation(json!({
+            "conditions": conditions, "hostIP": self.host_ip, "hostIPs": [{"ip": self.host_ip}],
+            "phase": self.phase(), "startTime": old["startTime"].as_str().unwrap_or(now),
+        }));
+        if !self.pod_ip.is_empty() {
+            status["podIP"] = json!(self.pod_ip);
+            status["podIPs"] = json!([{"ip": self.pod_ip}]);
+        }
+        let initial = self.initial_state(pod);
+        for role in [Role::Init, Role::Regular, Role::Ephemeral] {
+            let field = role.status_field();
+            let mut group: Vec<&Container> = self
+                .containers
+                .iter()
+                .filter(|one| one.role.status_field() == field)
+                .collect();
+            if role != Role::Init {
+                group.sort_by_key(|one| one.name());
+            }
+            if !group.is_empty() {
+                status[field] = group.iter().map(|one| one.status(&initial)).collect();
             }
         }
-        condition
-    };
-    let statuses = |init: bool| -> Vec<Value> {
-        containers
-            .iter()
-            .filter(|one| one.init == init)
-            .map(ContainerState::to_json)
-            .collect()
-    };
-    let inits = statuses(true);
-    let mut status = json!({
-        "conditions": [
-            condition("PodReadyToStartContainers", true),
-            condition("Initialized", uninitialized.is_empty()),
-            condition("Ready", ready),
-            condition("ContainersReady", ready),
-            condition("PodScheduled", true),
-        ],
-        "containerStatuses": statuses(false),
-        "hostIP": facts.host_ip,
-        "hostIPs": [{ "ip": facts.host_ip }],
-        "phase": phase,
-        "startTime": facts.started_at,
-    });
-    if !inits.is_empty() {
-        status["initContainerStatuses"] = json!(inits);
+        match &self.failure {
+            Some((reason, message)) if self.is_terminated => explain(status, reason, message),
+            _ => status,
+        }
     }
-    if !facts.pod_ip.is_empty() {
-        status["podIP"] = json!(facts.pod_ip);
-        status["podIPs"] = json!([{ "ip": facts.pod_ip }]);
+
+    /// The state of a container that has never been tried.
+    fn initial_state(&self, pod: &Value) -> Value {
+        if self.is_terminated && self.initialized().0 {
+            return json!({"terminated": {
+                "exitCode": 137, "reason": "ContainerStatusUnknown",
+                "message": "The container could not be located when the pod was terminated",
+            }});
+        }
+        let reason = match object::list(pod, "spec.initContainers") {
+            [] => "ContainerCreating",
+            _ => "PodInitializing",
+        };
+        json!({"waiting": {"reason": reason}})
     }
-    status
+}
+
+fn readiness_gates(pod: &Value) -> Condition {
+    let mut messages = Vec::new();
+    for gate in object::list(pod, "spec.readinessGates") {
+        let kind = object::text(gate, "conditionType");
+        messages.push(
+            match object::condition(pod, kind).map(|one| object::text(one, "status")) {
+                Some("True") => continue,
+                Some(other) => format!(
+                    "the status of pod readiness gate {kind:?} is not \"True\", but {other}"
+                ),
+                None => format!(
+                    "corresponding condition of pod readiness gate {kind:?} does not exist."
+                ),
+            },
+        );
+    }
+    if messages.is_empty() {
+        HOLDS
+    } else {
+        (false, "ReadinessGatesNotReady", messages.join(", "))
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn end(exit_code: i32) -> End {
-        End {
-            exit_code,
-            reason: "Error".into(),
-            message: String::new(),
-            started_at: "a".into(),
-            finished_at: "b".into(),
-            container_id: "c".into(),
-            attempt: 0,
-            removed: false,
+    fn exited(role: Role, code: i32) -> Container {
+        let reported = json!({"containerID": "containerd://a", "restartCount": 0, "state": {"terminated": {"exitCode": code}}});
+        Container {
+            role,
+            current: Run::from_api(&reported),
+            ..Container::default()
         }
     }
 
     #[test]
-    fn a_pod_is_pending_until_its_init_containers_are_done() {
-        let pod = json!({"spec": {"restartPolicy": "Never"}});
-        let mut init = ContainerState::new(&json!({"name": "i", "image": "busybox"}), true);
-        let main = ContainerState::new(&json!({"name": "c", "image": "nginx"}), false);
-        let both = |init: &ContainerState| [init.clone(), main.clone()];
-        assert_eq!(phase(&pod, &both(&init)), "Pending");
-        let facts = PodFacts::default();
-        let shown = json!({"status": status(&pod, &both(&init), &facts, &Value::Null)});
-        let initialized = object::condition(&shown, "Initialized").unwrap();
-        assert_eq!(
-            initialized["message"],
-            "containers with incomplete status: [i]"
-        );
-        init.phase = Phase::Terminated(end(1));
-        assert_eq!(phase(&pod, &both(&init)), "Failed");
-        init.phase = Phase::Terminated(end(0));
-        assert_eq!(phase(&pod, &both(&init)), "Pending");
-        let shown = json!({"status": status(&pod, &both(&init), &facts, &Value::Null)});
-        assert!(object::condition_true(&shown, "Initialized"));
-        let of_init = &shown["status"]["initContainerStatuses"][0];
-        assert_eq!(of_init["state"]["terminated"]["exitCode"], 0);
-        assert_eq!(of_init["ready"], true);
-    }
-
-    #[test]
-    fn phases_follow_from_containers_and_policy() {
-        let spec = json!({"name": "c", "image": "nginx"});
-        let with = |phase: Phase, last: Option<End>| {
-            let mut state = ContainerState::new(&spec, false);
-            state.phase = phase;
-            state.last = last;
-            state
-        };
-        let waiting = || Phase::Waiting {
-            reason: "CrashLoopBackOff".into(),
-            message: String::new(),
-        };
-        let running = || Phase::Running {
-            started_at: "a".into(),
-        };
-        for (policy, container, expected) in [
-            ("Always", with(waiting(), None), "Pending"),
-            ("Always", with(waiting(), Some(end(1))), "Running"),
-            ("Always", with(running(), None), "Running"),
-            ("Always", with(Phase::Terminated(end(0)), None), "Running"),
-            ("Never", with(Phase::Terminated(end(0)), None), "Succeeded"),
-            ("Never", with(Phase::Terminated(end(1)), None), "Failed"),
-            (
-                "OnFailure",
-                with(Phase::Terminated(end(0)), None),
-                "Succeeded",
-            ),
+    fn the_restart_policy_decides_when_a_pod_ends() {
+        for (policy, role, code, phase) in [
+            ("Always", Role::Regular, 0, "Running"),
+            ("OnFailure", Role::Regular, 0, "Succeeded"),
+            ("OnFailure", Role::Regular, 1, "Running"),
+            ("Never", Role::Regular, 0, "Succeeded"),
+            ("Never", Role::Regular, 1, "Failed"),
+            ("Always", Role::Init, 1, "Pending"),
+            ("Never", Role::Init, 0, "Pending"),
+            ("Never", Role::Init, 1, "Failed"),
+            ("Never", Role::Sidecar, 1, "Pending"),
         ] {
-            let pod = json!({"spec": {"restartPolicy": policy}});
-            assert_eq!(phase(&pod, &[container]), expected, "{policy}");
+            let mut state = PodState {
+                containers: vec![exited(role, code)],
+                ..PodState::default()
+            };
+            state
+                .containers
+                .extend((role != Role::Regular).then(Container::default));
+            state.is_terminated = state.is_finished(&json!({"spec": {"restartPolicy": policy}}));
+            assert_eq!(state.phase(), phase, "{policy}, exit code {code}");
         }
     }
 
     #[test]
     fn transition_times_stay_while_nothing_changes() {
-        let pod = json!({"spec": {"containers": [{"name": "c", "image": "nginx"}]}});
-        let mut state = ContainerState::new(&pod["spec"]["containers"][0], false);
-        let facts = |now: &str| PodFacts {
-            now: now.into(),
-            ..PodFacts::default()
+        let mut state = PodState {
+            containers: vec![Container::default()],
+            ..PodState::default()
         };
-        let first = status(&pod, &[state.clone()], &facts("1"), &Value::Null);
-        let second = status(&pod, &[state.clone()], &facts("2"), &first);
-        assert_eq!(first["conditions"], second["conditions"]);
-        state.phase = Phase::Running {
-            started_at: "2".into(),
-        };
-        state.ready = true;
-        let third = status(&pod, &[state], &facts("3"), &second);
-        let ready = object::condition(&json!({"status": third}), "Ready")
-            .cloned()
-            .unwrap();
-        assert_eq!(
-            (&ready["status"], &ready["lastTransitionTime"]),
-            (&json!("True"), &json!("3"))
-        );
-    }
-
-    #[test]
-    fn images_are_named_in_full() {
-        for (image, full) in [
-            ("nginx", "docker.io/library/nginx:latest"),
-            ("nginx:1.27", "docker.io/library/nginx:1.27"),
-            ("bitnami/nginx", "docker.io/bitnami/nginx:latest"),
-            (
-                "registry.k8s.io/etcd:3.5.16-0",
-                "registry.k8s.io/etcd:3.5.16-0",
-            ),
-            ("localhost:5000/x", "localhost:5000/x:latest"),
-        ] {
-            assert_eq!(full_image(image), full);
+        let first = state.status(&Value::Null, &Value::Null, "1");
+        assert_eq!(state.status(&Value::Null, &first, "2"), first);
+        state.containers[0].ready = true;
+        let pod = json!({"status": state.status(&Value::Null, &first, "3")});
+        for (kind, since) in [("Ready", "3"), ("Initialized", "1")] {
+            assert_eq!(
+                object::condition(&pod, kind).unwrap()["lastTransitionTime"],
+                since
+            );
         }
     }
 }

@@ -1,81 +1,214 @@
-//! hostPath volumes: type checks and bind mounts.
+//! Sets up a Pod's volumes and keeps their contents up to date.
+//!
+//! Source: `pkg/volume` of Kubernetes 1.37.
 
-use std::{fs, io, path::Path};
+mod files;
+mod host;
+mod projection;
 
-use kube_api::object;
-use sandbox::container::Bind;
+use std::{
+    collections::BTreeMap,
+    fs, io,
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
+
+use kube_api::object::{self, list, text};
+use sandbox::container::{mount_tmpfs, remove_tree, unmount};
 use serde_json::Value;
+use tokio::sync::watch;
 
-/// A container's bind mounts. Creates missing paths if the volume's `type` allows it.
-///
-/// # Errors
-/// The event message for a volume that fails its type check or isn't a hostPath.
-pub fn binds(pod: &Value, container: &Value) -> Result<Vec<Bind>, String> {
-    let mut binds = Vec::new();
-    for mount in object::list(container, "volumeMounts") {
-        let name = object::text(mount, "name");
-        let Some(volume) = object::list(pod, "spec.volumes")
+use crate::{context::Context, downward::quantity, paths, state};
+use projection::Projection;
+
+/// How often mounted ConfigMaps and Secrets are read again, and the longest delay between retries.
+const REFRESH: Duration = Duration::from_secs(2);
+
+/// A volume that is ready to be mounted.
+#[derive(Clone)]
+pub struct Volume {
+    pub path: PathBuf,
+    pub read_only: bool,
+}
+
+/// By name.
+pub type Volumes = BTreeMap<String, Volume>;
+
+impl Volume {
+    /// Resolves the links in a path below the volume; `None` if it is missing or leads outside.
+    pub fn resolve(&self, below: &Path) -> Option<PathBuf> {
+        let root = self.path.canonicalize().ok()?;
+        root.join(below)
+            .canonicalize()
+            .ok()
+            .filter(|path| path.starts_with(&root))
+    }
+
+    /// Like [`Volume::resolve`], but creates missing directories, with the volume's mode.
+    pub fn sub_path(&self, below: &Path) -> Option<PathBuf> {
+        self.resolve(below).or_else(|| {
+            let path = self.sub_path(below.parent()?)?.join(below.file_name()?);
+            fs::create_dir(&path).ok()?;
+            fs::set_permissions(&path, fs::metadata(&self.path).ok()?.permissions()).ok()?;
+            Some(path)
+        })
+    }
+}
+
+/// Publishes the volumes once all are ready, then refreshes them for as long as the Pod exists.
+pub async fn manage(
+    context: Arc<Context>,
+    mut pods: watch::Receiver<Arc<Value>>,
+    ready: watch::Sender<Option<Volumes>>,
+) {
+    let (mut volumes, mut projections) = (Volumes::new(), BTreeMap::<String, Projection>::new());
+    let mut failures = 0_u32;
+    loop {
+        let pod = pods.borrow_and_update().clone();
+        let mut errors = Vec::new();
+        for spec in list(&pod, "spec.volumes")
             .iter()
-            .find(|volume| object::text(volume, "name") == name)
-        else {
-            return Err(format!(
-                "volumeMounts name {name:?} does not match any volume of the pod"
-            ));
+            .filter(|spec| is_used(&pod, spec))
+        {
+            let name = text(spec, "name");
+            let outcome = match projection::plugin(spec) {
+                Some(plugin) => {
+                    let projection = projections.entry(name.into()).or_default();
+                    let path = directory(&pod, plugin, spec);
+                    let updated = projection.update(&context, &pod, spec, &path).await;
+                    updated
+                        .map(|()| Volume {
+                            path,
+                            read_only: true,
+                        })
+                        .map_err(|why| set_up_failed(name, &why))
+                }
+                None if volumes.contains_key(name) => continue,
+                None => set_up(&context, &pod, spec).await,
+            };
+            match outcome {
+                Ok(volume) => drop(volumes.insert(name.into(), volume)),
+                Err(error) => errors.push(error),
+            }
+        }
+        if errors.is_empty() && ready.borrow().as_ref().map(Volumes::len) != Some(volumes.len()) {
+            ready.send_replace(Some(volumes.clone()));
+        }
+        failures = if errors.is_empty() { 0 } else { failures + 1 };
+        // The first retries are quick and silent: what is missing is often just being created.
+        for error in errors
+            .iter()
+            .filter(|_| failures >= 4 && failures.is_power_of_two())
+        {
+            go::klog::error_s(
+                "Unable to attach or mount volumes for pod; skipping pod",
+                &[("err", error), ("pod", &object::key(&pod))],
+            );
+            context
+                .recorder
+                .record(&pod, "", "Warning", "FailedMount", error);
+        }
+        let pause = match failures {
+            1..=6 => Duration::from_millis(20 << failures),
+            _ => REFRESH,
         };
-        if volume.get("hostPath").is_none() {
-            return Err(format!(
-                "MountVolume.SetUp failed for volume \"{name}\" : only hostPath volumes can be \
-                 mounted into containers that are not simulated"
-            ));
+        if let Ok(Err(_)) = tokio::time::timeout(pause, pods.changed()).await {
+            return;
         }
-        let path = object::text(volume, "hostPath.path");
-        check(path, object::text(volume, "hostPath.type")).map_err(|reason| {
-            format!("MountVolume.SetUp failed for volume \"{name}\" : {reason}")
-        })?;
-        let sub_path = object::text(mount, "subPath");
-        binds.push(Bind {
-            // Joining an empty path would append a slash, which is invalid for a file.
-            host_path: match sub_path {
-                "" => path.into(),
-                below => Path::new(path).join(below),
-            },
-            mount_path: object::text(mount, "mountPath").into(),
-            read_only: object::flag(mount, "readOnly"),
-            ..Bind::default()
-        });
-    }
-    Ok(binds)
-}
-
-/// Kubernetes 1.32 `pkg/volume/hostpath/host_path.go`.
-fn check(path: &str, kind: &str) -> Result<(), String> {
-    let found = fs::metadata(path);
-    let failed = |what: &str| format!("hostPath type check failed: {path} is not {what}");
-    match kind {
-        // No type check, but a bind mount needs a source, so runtimes create a directory.
-        "" if found.is_err() => make(fs::create_dir_all(path), path),
-        "" => Ok(()),
-        "DirectoryOrCreate" if found.is_err() => make(fs::create_dir_all(path), path),
-        "FileOrCreate" if found.is_err() => {
-            let file = fs::OpenOptions::new().create(true).append(true).open(path);
-            make(file.map(drop), path)
-        }
-        "Directory" | "DirectoryOrCreate" => match found {
-            Ok(metadata) if metadata.is_dir() => Ok(()),
-            _ => Err(failed("a directory")),
-        },
-        "File" | "FileOrCreate" => match found {
-            Ok(metadata) if metadata.is_file() => Ok(()),
-            _ => Err(failed("a file")),
-        },
-        "Socket" | "CharDevice" | "BlockDevice" => match found {
-            Ok(_) => Ok(()),
-            Err(_) => Err(failed(&format!("a {kind}"))),
-        },
-        other => Err(format!("{other} is an invalid volume type")),
     }
 }
 
-fn make(result: io::Result<()>, path: &str) -> Result<(), String> {
-    result.map_err(|error| format!("{path}: {error}"))
+fn is_used(pod: &Value, volume: &Value) -> bool {
+    state::specs(pod).iter().any(|(_, spec)| {
+        list(spec, "volumeMounts")
+            .iter()
+            .chain(list(spec, "volumeDevices"))
+            .any(|mount| mount["name"] == volume["name"])
+    })
+}
+
+fn directory(pod: &Value, plugin: &str, spec: &Value) -> PathBuf {
+    paths::pod_dir(pod).join(format!(
+        "volumes/kubernetes.io~{plugin}/{}",
+        text(spec, "name")
+    ))
+}
+
+fn fs_group(pod: &Value) -> Option<u32> {
+    object::int(pod, "spec.securityContext.fsGroup")?
+        .try_into()
+        .ok()
+}
+
+fn set_up_failed(volume: &str, why: &str) -> String {
+    format!("MountVolume.SetUp failed for volume {volume:?} : {why}")
+}
+
+/// Sets up a volume whose contents aren't the kubelet's.
+async fn set_up(context: &Context, pod: &Value, spec: &Value) -> Result<Volume, String> {
+    let name = text(spec, "name");
+    let kind = spec
+        .as_object()
+        .and_then(|spec| spec.keys().find(|key| *key != "name"));
+    let path = match kind.map_or("emptyDir", String::as_str) {
+        "emptyDir" => empty_dir(pod, spec).map_err(|error| go::errno(&error)),
+        "hostPath" => host::host_path(&spec["hostPath"]),
+        "persistentVolumeClaim" | "ephemeral" => return host::claim(context, pod, spec).await,
+        other => Err(format!("kubedrill does not support {other} volumes")),
+    };
+    path.map(|path| Volume {
+        path,
+        read_only: false,
+    })
+    .map_err(|why| set_up_failed(name, &why))
+}
+
+fn size_limit_bytes(spec: &Value) -> Option<u64> {
+    u64::try_from(quantity(&spec["emptyDir"]["sizeLimit"])?.value())
+        .ok()
+        .filter(|limit| *limit > 0)
+}
+
+fn empty_dir(pod: &Value, spec: &Value) -> io::Result<PathBuf> {
+    let path = directory(pod, "empty-dir", spec);
+    let mut is_new = !path.exists();
+    fs::create_dir_all(&path)?;
+    if spec["emptyDir"]["medium"] == "Memory" {
+        is_new = mount_tmpfs(&path, size_limit_bytes(spec))?;
+    }
+    if is_new {
+        files::set_mode(&path, 0o777)?;
+        files::share(&path, fs_group(pod), 0o660)?;
+    }
+    Ok(path)
+}
+
+/// The eviction message if an `emptyDir` has outgrown its `sizeLimit`.
+pub fn exceeded_limit(pod: &Value) -> Option<String> {
+    let spec = list(pod, "spec.volumes").iter().find(|spec| {
+        spec["emptyDir"]["medium"] != "Memory"
+            && size_limit_bytes(spec)
+                .is_some_and(|limit| files::usage_bytes(&directory(pod, "empty-dir", spec)) > limit)
+    })?;
+    Some(format!(
+        "Usage of EmptyDir volume {} exceeds the limit {}. ",
+        spec["name"], spec["emptyDir"]["sizeLimit"]
+    ))
+}
+
+/// Removes a Pod's directory with the volumes in it. Blocks.
+pub fn tear_down(pod: &Value) {
+    let dir = paths::pod_dir(pod);
+    for plugin in files::children(&dir.join("volumes")) {
+        files::children(&plugin)
+            .iter()
+            .for_each(|volume| unmount(volume));
+    }
+    if let Err(error) = remove_tree(&dir) {
+        go::klog::error_s(
+            "Failed to remove orphaned pod dir",
+            &[("err", &go::errno(&error)), ("podUID", object::uid(pod))],
+        );
+    }
 }

@@ -1,405 +1,323 @@
-//! The Pod worker: starts, restarts and stops one Pod's containers, and reports their states.
+//! The Pod worker. Each sync asks the runtime what exists, does what is missing, and reports the
+//! status. The kubelet keeps no checkpoint: after a restart, the first sync finds the containers.
 
-mod ending;
-mod launch;
+mod observe;
+mod pull;
+mod start;
+mod stop;
+mod sync;
 
-use std::{collections::BTreeMap, path::PathBuf, time::Duration};
+use std::{sync::Arc, time::Duration};
 
+use cri::v1;
 use kube_api::object;
-use sandbox::container::{Container, Exited};
 use serde_json::Value;
-use tokio::{sync::mpsc, task::JoinHandle, time::Instant};
-
-pub use launch::new_id;
-
-use crate::{
-    backoff::BackOff,
-    events::Recorder,
-    image::{self, Image},
-    probe::{self, Kind, Verdict},
-    state::{ContainerState, End, Phase},
+use tokio::{
+    sync::{Notify, mpsc, watch},
+    task::JoinSet,
+    time::Instant,
 };
 
-/// A command from the sync loop to a worker.
-#[derive(Debug)]
-pub enum Order {
-    /// Stop. The grace period in seconds; `None` is the Pod's own.
-    Stop { grace: Option<u64> },
-    /// Stop one container with a grace period; it may start again after that.
-    StopContainer { name: String, grace: u64 },
-    /// Remove an exited container and reset its back-off.
-    Forget { id: String },
-    /// Restart all containers at once, because their sandbox was recreated.
-    Remake,
-    /// The Pod was edited.
-    Update(Box<Value>),
-}
+use crate::{
+    action::Target,
+    context::Context,
+    probe::Probes,
+    state::{self, Container, PodState},
+    volumes::{self, Volumes},
+};
+
+/// How often a Pod is synced when nothing happens.
+const RESYNC: Duration = Duration::from_secs(10);
+/// The delay before retrying what has failed.
+const RETRY: Duration = Duration::from_secs(1);
 
 /// A message to the sync loop.
-#[derive(Debug)]
-pub enum Told {
-    /// The containers' states have changed.
-    States {
-        key: String,
-        states: Vec<ContainerState>,
+pub enum Report {
+    Status {
+        uid: String,
+        status: Value,
     },
-    /// All of the Pod's containers have stopped.
-    Stopped { key: String },
+    /// The Pod has been torn down as requested.
+    Stopped {
+        uid: String,
+    },
     /// An attempt to create a mirror Pod has finished; `again` asks for a retry.
-    MirrorMade { name: String, again: bool },
-}
-
-/// What all workers share.
-#[derive(Clone)]
-pub struct Shared {
-    pub told: mpsc::UnboundedSender<Told>,
-    pub recorder: Recorder,
-    /// `/var/log/pods`.
-    pub logs: PathBuf,
-    /// The node's address, where probes go.
-    pub address: String,
-}
-
-/// A container's exit or probe result.
-enum Happened {
-    Ended {
+    MirrorCreated {
         name: String,
-        id: String,
-        exited: Result<Exited, String>,
-    },
-    Probed {
-        name: String,
-        id: String,
-        verdict: Verdict,
+        again: bool,
     },
 }
 
-struct Slot {
-    spec: Value,
-    state: ContainerState,
-    backoff: BackOff,
-    /// The back-off for failed mounts and pulls.
-    retry: BackOff,
-    /// When to retry the image pull.
-    pull_at: Option<Instant>,
-    /// Whether its first start has been scheduled.
-    begun: bool,
-    /// When to start it; `None` while it is running or if it won't restart.
-    start_at: Option<Instant>,
-    began: Instant,
-    probes: Vec<JoinHandle<()>>,
+/// The sync loop's end of a worker.
+pub struct Handle {
+    pod: watch::Sender<Arc<Value>>,
+    grace_seconds: watch::Sender<Option<u64>>,
+    wake: Arc<Notify>,
 }
 
-impl Slot {
-    fn new(spec: &Value, init: bool) -> Self {
-        Self {
-            spec: spec.clone(),
-            state: ContainerState::new(spec, init),
-            backoff: BackOff::default(),
-            retry: BackOff::default(),
-            pull_at: None,
-            begun: false,
-            start_at: None,
-            began: Instant::now(),
-            probes: Vec::new(),
-        }
-    }
-
-    fn end_probes(&mut self) {
-        for probe in self.probes.drain(..) {
-            probe.abort();
-        }
-    }
-}
-
-/// A running worker.
-struct Worker {
-    key: String,
-    pod: Value,
-    slots: BTreeMap<usize, Slot>,
-    shared: Shared,
-    happened: mpsc::Sender<Happened>,
-    /// Whether the Pod is terminating, which prevents restarts.
-    stopping: bool,
-}
-
-/// Runs a Pod until it is told to stop. `key` identifies it in messages; `adopted` holds the
-/// container states from the previous kubelet.
-pub async fn run(
-    key: String,
-    pod: Value,
-    adopted: Vec<ContainerState>,
-    shared: Shared,
-    mut orders: mpsc::UnboundedReceiver<Order>,
-) {
-    let (happened, mut happenings) = mpsc::channel(64);
-    let slots = slots(&pod);
-    let mut worker = Worker {
-        key,
-        slots,
-        shared,
-        happened,
-        pod,
-        stopping: false,
-    };
-    if !adopted.is_empty() {
-        for state in adopted {
-            worker.adopt(state);
-        }
-        worker.tell();
-    }
-    loop {
-        worker.start_due().await;
-        let next = worker.slots.values().filter_map(|slot| slot.start_at).min();
-        let due = async {
-            match next {
-                Some(at) => tokio::time::sleep_until(at).await,
-                None => std::future::pending().await,
-            }
+impl Handle {
+    /// Starts a worker. With `grace_seconds`, it only tears the Pod down.
+    pub fn spawn(
+        context: Arc<Context>,
+        pod: Arc<Value>,
+        grace_seconds: Option<u64>,
+        reports: mpsc::UnboundedSender<Report>,
+    ) -> Self {
+        let handle = Self {
+            pod: watch::Sender::new(pod.clone()),
+            grace_seconds: watch::Sender::new(grace_seconds),
+            wake: Arc::default(),
         };
-        tokio::select! {
-            order = orders.recv() => match order {
-                Some(Order::StopContainer { name, grace }) => {
-                    worker.stop_container(&name, Duration::from_secs(grace));
-                }
-                Some(Order::Forget { id }) => worker.forget(&id),
-                Some(Order::Remake) => worker.remake(),
-                Some(Order::Update(pod)) => worker.update(*pod),
-                Some(Order::Stop { grace }) => {
-                    worker.stop(grace, &mut happenings).await;
-                    return;
-                }
-                // The kubelet is exiting. Leave the containers running.
-                None => return,
+        let host_ip = context.config.address.to_string();
+        let pod_ip = if object::flag(&pod, "spec.hostNetwork") {
+            &host_ip
+        } else {
+            object::text(&pod, "status.podIP")
+        };
+        let (mounted, volumes) = watch::channel(None);
+        let worker = Worker {
+            state: PodState {
+                pod_ip: pod_ip.into(),
+                host_ip,
+                ..PodState::default()
             },
-            Some(what) = happenings.recv() => worker.handle(what),
-            () = due => {}
-        }
+            status: pod["status"].clone(),
+            pods: handle.pod.subscribe(),
+            grace_seconds: handle.grace_seconds.subscribe(),
+            wake: handle.wake.clone(),
+            slots: Vec::new(),
+            sandboxes: Vec::new(),
+            containers: Vec::new(),
+            sandbox_failures: 0,
+            sandbox_retry_at: None,
+            next_sync: Instant::now(),
+            context,
+            pod,
+            reports,
+            volumes,
+        };
+        tokio::spawn(Box::pin(worker.run(mounted)));
+        handle
     }
-}
 
-fn slots(pod: &Value) -> BTreeMap<usize, Slot> {
-    let inits = object::list(pod, "spec.initContainers");
-    let mains = object::list(pod, "spec.containers");
-    let mut slots: Vec<Slot> = inits.iter().map(|spec| Slot::new(spec, true)).collect();
-    slots.extend(mains.iter().map(|spec| Slot::new(spec, false)));
-    if !inits.is_empty() {
-        for slot in &mut slots {
-            slot.state.phase = Phase::Waiting {
-                reason: "PodInitializing".into(),
-                message: String::new(),
-            };
-        }
-    }
-    slots.into_iter().enumerate().collect()
-}
-
-/// The current time in RFC 3339 format.
-fn now() -> String {
-    kube_api::time::rfc3339(jiff::Timestamp::now().as_second())
-}
-
-impl Worker {
-    fn tell(&self) {
-        let states = self.slots.values().map(|slot| slot.state.clone()).collect();
-        let _ = self.shared.told.send(Told::States {
-            key: self.key.clone(),
-            states,
+    /// Passes on a new version of the Pod. The echo of its own status doesn't wake the worker.
+    pub fn update(&self, pod: Arc<Value>) {
+        self.pod.send_if_modified(|old| {
+            let matters = !object::list(&pod, "spec.readinessGates").is_empty()
+                || ["spec", "metadata.labels", "metadata.annotations"]
+                    .iter()
+                    .any(|path| object::at(old, path) != object::at(&pod, path));
+            *old = pod;
+            matters
         });
     }
 
-    fn slot(&mut self, name: &str) -> Option<&mut Slot> {
-        self.slots.values_mut().find(|slot| slot.state.name == name)
+    /// Tears the Pod down. A later call can only shorten the grace period.
+    pub fn stop(&self, grace_seconds: u64) {
+        if self
+            .grace_seconds
+            .borrow()
+            .is_none_or(|old| grace_seconds < old)
+        {
+            self.grace_seconds.send_replace(Some(grace_seconds));
+        }
     }
 
-    fn record(&self, container: &str, kind: &str, reason: &str, message: &str) {
-        self.shared
+    pub fn is_stopping(&self) -> bool {
+        self.grace_seconds.borrow().is_some()
+    }
+
+    /// Makes the worker look at the runtime.
+    pub fn wake(&self) {
+        self.wake.notify_one();
+    }
+}
+
+/// The worker's bookkeeping for one container.
+#[derive(Default)]
+struct Slot {
+    probes: Option<Probes>,
+    /// Holds the task that is stopping it, if any.
+    stopping: JoinSet<()>,
+    /// How long after its exit it may restart.
+    restart_delay: Duration,
+    pull: pull::State,
+    /// No start is attempted before this.
+    retry_at: Option<Instant>,
+    /// How many attempts in a row have failed before it was created.
+    failures: u32,
+}
+
+struct Worker {
+    context: Arc<Context>,
+    reports: mpsc::UnboundedSender<Report>,
+    pods: watch::Receiver<Arc<Value>>,
+    /// Set once the Pod is to be torn down.
+    grace_seconds: watch::Receiver<Option<u64>>,
+    wake: Arc<Notify>,
+    /// `None` until all are ready.
+    volumes: watch::Receiver<Option<Volumes>>,
+    pod: Arc<Value>,
+    state: PodState,
+    /// Parallel to `state.containers`.
+    slots: Vec<Slot>,
+    /// As last reported.
+    status: Value,
+    /// What the runtime has of this Pod, newest first.
+    sandboxes: Vec<v1::PodSandbox>,
+    containers: Vec<v1::Container>,
+    sandbox_failures: u32,
+    sandbox_retry_at: Option<Instant>,
+    next_sync: Instant,
+}
+
+/// The time since a timestamp of the runtime.
+fn since(time_ns: i64) -> Duration {
+    let elapsed_ns = jiff::Timestamp::now().as_nanosecond() - i128::from(time_ns);
+    Duration::from_nanos(elapsed_ns.try_into().unwrap_or(0))
+}
+
+impl Worker {
+    async fn run(mut self, mounted: watch::Sender<Option<Volumes>>) {
+        let mut volume_manager = JoinSet::new();
+        if !state::is_terminal(&self.status) && !self.is_stopping() {
+            volume_manager.spawn(volumes::manage(
+                self.context.clone(),
+                self.pods.clone(),
+                mounted,
+            ));
+            self.keep_running().await;
+        }
+        while let Err(error) = self.terminate().await {
+            self.log_error(&cri::describe(error));
+            tokio::time::sleep(RETRY).await;
+        }
+        volume_manager.shutdown().await;
+        let pod = self.pod.clone();
+        let _ = tokio::task::spawn_blocking(move || volumes::tear_down(&pod)).await;
+        // A Pod that has finished keeps its containers and logs until it is deleted.
+        if self.grace_seconds.wait_for(Option::is_some).await.is_ok() {
+            self.remove().await;
+        }
+    }
+
+    /// Syncs until the Pod has finished or is to be torn down.
+    async fn keep_running(&mut self) {
+        while !self.is_stopping() {
+            self.next_sync = Instant::now() + RESYNC;
+            if let Err(error) = self.sync().await {
+                // The runtime's return wakes all workers anyway.
+                if error.code() != cri::Code::Unavailable {
+                    self.sync_in(RETRY);
+                }
+                self.log_error(&cri::describe(error));
+            }
+            if self.state.is_finished(&self.pod) {
+                return;
+            }
+            tokio::select! {
+                () = self.wake.notified() => {}
+                Ok(()) = self.pods.changed() => {}
+                Ok(()) = self.volumes.changed() => {}
+                Ok(()) = self.grace_seconds.changed() => {}
+                () = tokio::time::sleep_until(self.next_sync) => {}
+            }
+        }
+    }
+
+    fn is_stopping(&self) -> bool {
+        self.grace_seconds.borrow().is_some()
+    }
+
+    /// Runs something that may take long, but gives up when the Pod is to be torn down.
+    async fn unless_stopped<T>(
+        &self,
+        work: impl Future<Output = Result<T, String>>,
+    ) -> Result<T, String> {
+        let mut grace_seconds = self.grace_seconds.clone();
+        tokio::select! {
+            outcome = work => outcome,
+            Ok(_) = grace_seconds.wait_for(Option::is_some) => Err("context canceled".into()),
+        }
+    }
+
+    fn sync_in(&mut self, delay: Duration) {
+        self.next_sync = self.next_sync.min(Instant::now() + delay);
+    }
+
+    /// Whether `time` has come. If not, schedules a sync for then.
+    fn is_due(&mut self, time: Option<Instant>) -> bool {
+        let pending = time.filter(|time| *time > Instant::now());
+        self.next_sync = pending.unwrap_or(self.next_sync).min(self.next_sync);
+        pending.is_none()
+    }
+
+    /// Takes over the latest version of the Pod, which may have new images or ephemeral containers.
+    fn refresh_spec(&mut self) {
+        self.pod = self.pods.borrow_and_update().clone();
+        for (role, spec) in state::specs(&self.pod) {
+            let Some(index) = self
+                .state
+                .containers
+                .iter()
+                .position(|one| one.spec["name"] == spec["name"])
+            else {
+                self.state.containers.push(Container {
+                    role,
+                    spec: spec.clone(),
+                    ..Container::default()
+                });
+                self.slots.push(Slot::default());
+                continue;
+            };
+            let (container, slot) = (&mut self.state.containers[index], &mut self.slots[index]);
+            if container.spec["image"] != spec["image"] {
+                (slot.restart_delay, slot.pull, slot.retry_at, slot.failures) = Default::default();
+            }
+            container.spec.clone_from(spec);
+        }
+    }
+
+    /// Sends the status if it has changed. A terminal status is never changed.
+    fn report(&mut self) {
+        let now = kube_api::time::rfc3339(jiff::Timestamp::now().as_second());
+        let status = self.state.status(&self.pod, &self.status, &now);
+        if status != self.status && !state::is_terminal(&self.status) {
+            self.status = status.clone();
+            let _ = self.reports.send(Report::Status {
+                uid: object::uid(&self.pod).into(),
+                status,
+            });
+        }
+    }
+
+    /// Records an event about a container or, with `None`, about the Pod.
+    fn record(&self, index: Option<usize>, kind: &str, reason: &str, message: &str) {
+        let container = index.map_or("", |index| self.state.containers[index].name());
+        self.context
             .recorder
             .record(&self.pod, container, kind, reason, message);
     }
 
-    /// Schedules the init containers one at a time, then all others together.
-    fn advance(&mut self) {
-        let now = Instant::now();
-        let begin = |slot: &mut Slot| {
-            if !slot.begun {
-                slot.begun = true;
-                slot.start_at = Some(now);
-            }
-        };
-        let open = |slot: &&mut Slot| slot.state.init && !slot.state.is_done();
-        if let Some(slot) = self.slots.values_mut().find(open) {
-            begin(slot);
-            return;
-        }
-        for slot in self.slots.values_mut() {
-            begin(slot);
-        }
+    /// The line that people look for with `journalctl -u kubelet`.
+    fn log_error(&self, error: &str) {
+        go::klog::error_s(
+            "Error syncing pod, skipping",
+            &[
+                ("err", error),
+                ("pod", &object::key(&self.pod)),
+                ("podUID", object::uid(&self.pod)),
+            ],
+        );
     }
 
-    async fn start_due(&mut self) {
-        loop {
-            self.advance();
-            let now = Instant::now();
-            let due: Vec<usize> = self
-                .slots
-                .iter()
-                .filter(|(_, slot)| slot.start_at.is_some_and(|at| at <= now))
-                .map(|(index, _)| *index)
-                .collect();
-            if due.is_empty() {
-                return;
-            }
-            for index in due {
-                self.start(index).await;
-            }
-            self.tell();
+    fn target(&self, index: usize, id: &str) -> Target {
+        Target {
+            context: self.context.clone(),
+            pod: self.pod.clone(),
+            spec: self.state.containers[index].spec.clone(),
+            id: id.into(),
+            address: self.state.pod_ip.clone(),
         }
     }
-
-    /// Takes over a container from the previous kubelet.
-    fn adopt(&mut self, state: ContainerState) {
-        let name = state.name.clone();
-        let Some((&index, slot)) = self
-            .slots
-            .iter_mut()
-            .find(|(_, slot)| slot.state.name == name && slot.state.image == state.image)
-        else {
-            return;
-        };
-        slot.begun = true;
-        slot.state = state;
-        match slot.state.phase.clone() {
-            Phase::Waiting { .. } => slot.start_at = Some(Instant::now()),
-            Phase::Terminated(end) => self.ended(&name, end),
-            Phase::Running { .. } => {
-                if image::classify(&slot.state.image) == Image::Real {
-                    let id = slot.state.id.clone();
-                    self.watch_end(&name, &id);
-                    self.start_probes(index);
-                }
-            }
-        }
-    }
-
-    fn watch_end(&self, name: &str, id: &str) {
-        let happened = self.happened.clone();
-        let (name, id) = (name.to_owned(), id.to_owned());
-        tokio::spawn(async move {
-            let exited = match Container::open(&id) {
-                Ok(container) => container.wait().await.map_err(|error| error.to_string()),
-                Err(error) => Err(error.to_string()),
-            };
-            let _ = happened.send(Happened::Ended { name, id, exited }).await;
-        });
-    }
-
-    /// Starts the startup probe or, once that has passed, the liveness and readiness probes.
-    fn start_probes(&mut self, index: usize) {
-        let happened = self.happened.clone();
-        let Some(slot) = self.slots.get_mut(&index) else {
-            return;
-        };
-        let kinds: &[Kind] = match slot.state.started {
-            true => &[Kind::Liveness, Kind::Readiness],
-            false => &[Kind::Startup],
-        };
-        for kind in kinds {
-            let Some(spec) = slot.spec.get(kind.field()) else {
-                continue;
-            };
-            let spec = probe::with_port(spec, &slot.spec);
-            let (name, id) = (slot.state.name.clone(), slot.state.id.clone());
-            let address = self.shared.address.clone();
-            let task = spawn_probe(*kind, spec, address, name, id, happened.clone());
-            slot.probes.push(task);
-        }
-    }
-
-    fn handle(&mut self, what: Happened) {
-        match what {
-            Happened::Ended { name, id, exited } => {
-                let Some(slot) = self.slot(&name).filter(|slot| slot.state.id == id) else {
-                    return;
-                };
-                let Phase::Running { started_at } = &slot.state.phase else {
-                    return;
-                };
-                // If the shim is gone, the exit code is unknown.
-                let code = exited.map_or(137, |exited| exited.code);
-                let end = End {
-                    exit_code: code,
-                    reason: if code == 0 { "Completed" } else { "Error" }.into(),
-                    message: String::new(),
-                    started_at: started_at.clone(),
-                    finished_at: now(),
-                    container_id: id,
-                    attempt: slot.state.restarts,
-                    removed: false,
-                };
-                self.ended(&name, end);
-            }
-            Happened::Probed { name, id, verdict } => self.probed(&name, &id, &verdict),
-        }
-        self.tell();
-    }
-
-    fn probed(&mut self, name: &str, id: &str, verdict: &Verdict) {
-        let Some((&index, slot)) = self
-            .slots
-            .iter_mut()
-            .find(|(_, slot)| slot.state.name == name && slot.state.id == id)
-        else {
-            return;
-        };
-        match (verdict.kind, verdict.ok) {
-            (Kind::Startup, true) => {
-                slot.state.started = true;
-                slot.state.ready = slot.spec.get(Kind::Readiness.field()).is_none();
-                self.start_probes(index);
-            }
-            (Kind::Readiness, ok) if verdict.decided => slot.state.ready = ok,
-            _ => {}
-        }
-        if verdict.ok {
-            return;
-        }
-        let word = verdict.kind.word();
-        let message = format!("{word} probe failed: {}", verdict.message);
-        self.record(name, "Warning", "Unhealthy", &message);
-        if verdict.decided && verdict.kind != Kind::Readiness {
-            let lower = word.to_lowercase();
-            let message = format!("Container {name} failed {lower} probe, will be restarted");
-            self.record(name, "Normal", "Killing", &message);
-            let grace = self.grace();
-            self.stop_container(name, grace);
-        }
-    }
-}
-
-fn spawn_probe(
-    kind: Kind,
-    spec: Value,
-    address: String,
-    name: String,
-    id: String,
-    happened: mpsc::Sender<Happened>,
-) -> JoinHandle<()> {
-    let (verdicts, mut incoming) = mpsc::channel(1);
-    tokio::spawn(async move {
-        let probing = probe::run(kind, spec, address, id.clone(), verdicts);
-        let forwarding = async {
-            while let Some(verdict) = incoming.recv().await {
-                let what = Happened::Probed {
-                    name: name.clone(),
-                    id: id.clone(),
-                    verdict,
-                };
-                if happened.send(what).await.is_err() {
-                    return;
-                }
-            }
-        };
-        tokio::join!(probing, forwarding);
-    })
 }

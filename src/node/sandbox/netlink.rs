@@ -3,7 +3,7 @@
 
 use std::io;
 use std::net::Ipv4Addr;
-use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::fd::{AsRawFd, BorrowedFd, OwnedFd};
 
 use nix::sys::socket::{
     AddressFamily, MsgFlags, NetlinkAddr, SockFlag, SockProtocol, SockType, bind, recv, send,
@@ -26,11 +26,13 @@ const IFLA_IFNAME: u16 = 3;
 const IFLA_MASTER: u16 = 10;
 const IFLA_LINKINFO: u16 = 18;
 const IFLA_NET_NS_PID: u16 = 19;
+const IFLA_NET_NS_FD: u16 = 28;
 const IFLA_INFO_KIND: u16 = 1;
 const IFLA_INFO_DATA: u16 = 2;
 const VETH_INFO_PEER: u16 = 1;
 const IFA_ADDRESS: u16 = 1;
 const IFA_LOCAL: u16 = 2;
+const RTA_DST: u16 = 1;
 const RTA_OIF: u16 = 4;
 const RTA_GATEWAY: u16 = 5;
 const IFF_UP: u32 = 1;
@@ -69,6 +71,20 @@ impl Message {
         self.0[start..start + 2].copy_from_slice(&length.to_ne_bytes());
         self.0[start + 2..start + 4].copy_from_slice(&kind.to_ne_bytes());
         self.0.resize(self.0.len().next_multiple_of(4), 0);
+    }
+
+    /// Makes the link a veth pair. `place` adds the attributes of the peer.
+    fn veth(&mut self, peer: &str, place: impl FnOnce(&mut Self)) {
+        self.nest(IFLA_LINKINFO, |info| {
+            info.attribute(IFLA_INFO_KIND, b"veth\0");
+            info.nest(IFLA_INFO_DATA, |data| {
+                data.nest(VETH_INFO_PEER, |other| {
+                    other.link(0, false);
+                    other.name(peer);
+                    place(other);
+                });
+            });
+        });
     }
 
     fn name(&mut self, name: &str) {
@@ -134,16 +150,25 @@ impl Netlink {
         message.link(0, true);
         message.name(name);
         message.attribute(IFLA_MASTER, &index_of(bridge)?.to_ne_bytes());
-        message.nest(IFLA_LINKINFO, |info| {
-            info.attribute(IFLA_INFO_KIND, b"veth\0");
-            info.nest(IFLA_INFO_DATA, |data| {
-                data.nest(VETH_INFO_PEER, |other| {
-                    other.link(0, false);
-                    other.name(peer);
-                    other.attribute(IFLA_ADDRESS, &peer_address);
-                    other.attribute(IFLA_NET_NS_PID, &(peer_pid as u32).to_ne_bytes());
-                });
-            });
+        message.veth(peer, |other| {
+            other.attribute(IFLA_ADDRESS, &peer_address);
+            other.attribute(IFLA_NET_NS_PID, &(peer_pid as u32).to_ne_bytes());
+        });
+        self.request(message)
+    }
+
+    /// Creates a veth pair without a bridge, initially down. `peer` is in `namespace`.
+    pub(crate) fn add_routed_veth(
+        &self,
+        name: &str,
+        peer: &str,
+        namespace: BorrowedFd<'_>,
+    ) -> io::Result<()> {
+        let mut message = Message::new(RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL);
+        message.link(0, false);
+        message.name(name);
+        message.veth(peer, |other| {
+            other.attribute(IFLA_NET_NS_FD, &namespace.as_raw_fd().to_ne_bytes())
         });
         self.request(message)
     }
@@ -175,24 +200,39 @@ impl Netlink {
 
     /// Adds a default route via `gateway`.
     pub(crate) fn add_default_route(&self, name: &str, gateway: Ipv4Addr) -> io::Result<()> {
+        self.add_route(name, Ipv4Addr::UNSPECIFIED, 0, Some(gateway))
+    }
+
+    /// Adds a route. Without a gateway, the destination is directly on the link.
+    pub(crate) fn add_route(
+        &self,
+        name: &str,
+        destination: Ipv4Addr,
+        prefix: u8,
+        gateway: Option<Ipv4Addr>,
+    ) -> io::Result<()> {
         const RT_TABLE_MAIN: u8 = 254;
         const RTPROT_BOOT: u8 = 3;
         const RT_SCOPE_UNIVERSE: u8 = 0;
+        const RT_SCOPE_LINK: u8 = 253;
         const RTN_UNICAST: u8 = 1;
         let mut message = Message::new(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL);
         // struct rtmsg: family, lengths, tos, table, protocol, scope, type, flags.
         let family = libc::AF_INET as u8;
         message.0.extend([
             family,
-            0,
+            prefix,
             0,
             0,
             RT_TABLE_MAIN,
             RTPROT_BOOT,
-            RT_SCOPE_UNIVERSE,
+            gateway.map_or(RT_SCOPE_LINK, |_| RT_SCOPE_UNIVERSE),
         ]);
         message.0.extend([RTN_UNICAST, 0, 0, 0, 0]);
-        message.attribute(RTA_GATEWAY, &gateway.octets());
+        message.attribute(RTA_DST, &destination.octets());
+        if let Some(gateway) = gateway {
+            message.attribute(RTA_GATEWAY, &gateway.octets());
+        }
         message.attribute(RTA_OIF, &index_of(name)?.to_ne_bytes());
         self.request(message)
     }

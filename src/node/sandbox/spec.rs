@@ -165,6 +165,9 @@ pub struct NodeSpec {
     pub units: Vec<String>,
     /// Extra entries for `/etc/hosts`, which always lists all nodes.
     pub hosts: Vec<(Ipv4Addr, Vec<String>)>,
+    /// Networks behind other nodes, each with that node's address.
+    #[serde(default)]
+    pub routes: Vec<(Subnet, Ipv4Addr)>,
 }
 
 impl NodeSpec {
@@ -181,6 +184,7 @@ impl NodeSpec {
             binds: Vec::new(),
             units: Vec::new(),
             hosts: Vec::new(),
+            routes: Vec::new(),
         }
     }
 }

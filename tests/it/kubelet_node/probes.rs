@@ -119,13 +119,13 @@ fn failing_probes_restart_containers_and_take_them_out_of_endpoints() {
         "port",
         &[
             ":81: connect: connection refused",
-            "Liveness probe failed: dial tcp 192.168.",
+            "Liveness probe failed: dial tcp 10.244.",
         ],
     );
     has(
         "http",
         &[
-            ":82/healthz\": dial tcp 192.168.",
+            ":82/healthz\": dial tcp 10.244.",
             ":82: connect: connection refused",
         ],
     );

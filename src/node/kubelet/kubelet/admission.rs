@@ -7,13 +7,25 @@ use std::time::Duration;
 use kube_api::pod_resources::{self, Amounts};
 use kube_api::quantity::Quantity;
 use kube_api::{object, placement, resources};
+use kube_client::Change;
 use serde_json::{Value, json};
 
 use super::{Kubelet, path};
-use crate::{manifest::CONFIG_MIRROR, pods::Change, status::Push};
+use crate::{
+    manifest::{self, CONFIG_MIRROR},
+    state,
+    status::Push,
+};
 
 /// A ReplicaSet replaces a rejected Pod at once and without end. This slows that loop down.
 const REPORT_DELAY: Duration = Duration::from_secs(1);
+
+/// From `pkg/kubelet/sysctl/safe_sysctls.go`.
+const SAFE_SYSCTLS: &str = "kernel.shm_rmid_forced net.ipv4.ip_local_port_range \
+    net.ipv4.tcp_syncookies net.ipv4.ping_group_range net.ipv4.ip_unprivileged_port_start \
+    net.ipv4.ip_local_reserved_ports net.ipv4.tcp_keepalive_time net.ipv4.tcp_fin_timeout \
+    net.ipv4.tcp_keepalive_intvl net.ipv4.tcp_keepalive_probes net.ipv4.tcp_rmem net.ipv4.tcp_wmem \
+    net.ipv4.tcp_slow_start_after_idle net.ipv4.tcp_notsent_lowat";
 
 /// The reason and the message of a rejection.
 type Rejection = (String, String);
@@ -25,10 +37,12 @@ impl Kubelet {
             return false;
         }
         // Static Pods are critical: other Pods can't keep them out.
-        let others: Vec<&Value> = (self.running.values())
-            .filter(|other| !other.stopping && (other.is_static || !is_static))
-            .filter(|other| !matches!(object::text(&other.status, "phase"), "Succeeded" | "Failed"))
-            .map(|other| &other.pod)
+        let others: Vec<&Value> = (self.pods.values())
+            .filter(|other| {
+                !other.worker.is_stopping() && (manifest::is_static(&other.pod) || !is_static)
+            })
+            .filter(|other| !state::is_terminal(other.status()))
+            .map(|other| &*other.pod)
             .collect();
         let Err(rejection) = check(pod, is_static, &others) else {
             return true;
@@ -45,14 +59,15 @@ impl Kubelet {
         if object::condition_true(pod, "PodScheduled")
             || placement::affinity_matches(pod, &Value::Null)
             || !object::annotation(pod, CONFIG_MIRROR).is_empty()
-            || self.running.contains_key(uid)
+            || self.pods.contains_key(uid)
             || self.rejected.contains(uid)
         {
             return;
         }
         let node = self
+            .context
             .client
-            .get_path(&resources::NODES.path("", &self.config.node))
+            .get_path(&resources::NODES.path("", &self.context.config.node))
             .await;
         if node.is_ok_and(|node| !placement::affinity_matches(pod, &node)) {
             self.reject(
@@ -69,7 +84,7 @@ impl Kubelet {
             "Pod admission denied",
             &[("pod", &name), ("reason", &reason), ("message", &message)],
         );
-        self.shared
+        self.context
             .recorder
             .record(pod, "", "Warning", &reason, &message);
         if is_static {
@@ -77,6 +92,7 @@ impl Kubelet {
         }
         let push = Push {
             path: path(pod),
+            is_final: false,
             uid: object::uid(pod).to_owned(),
             status: json!({
                 "phase": "Failed", "reason": reason, "startTime": super::now(),
@@ -109,6 +125,15 @@ fn check(pod: &Value, is_static: bool, others: &[&Value]) -> Result<(), Rejectio
     if !matches!(object::text(pod, "spec.os.name"), "" | "linux") {
         let message = "Failed to admit pod as the OS field doesn't match node OS";
         return Err(("PodOSNotSupported".into(), message.into()));
+    }
+    for sysctl in object::list(pod, "spec.securityContext.sysctls") {
+        let name = object::text(sysctl, "name").replace('/', ".");
+        if !SAFE_SYSCTLS.split(' ').any(|safe| safe == name) {
+            return Err((
+                "SysctlForbidden".into(),
+                format!("forbidden sysctl: {name:?} not allowlisted"),
+            ));
+        }
     }
     let (requested, mut used, capacity) = (requests(pod), Amounts::new(), crate::node::capacity());
     for other in others {

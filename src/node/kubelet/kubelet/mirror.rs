@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use kube_api::object;
 use kube_api::resources;
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use super::{Kubelet, Running, path};
+use super::{Entry, Kubelet, path};
 use crate::{
     manifest::{self, CONFIG_HASH},
-    worker::Told,
+    worker::Report,
 };
 
 /// The delay before retrying a failed request.
@@ -17,7 +17,7 @@ const AGAIN: Duration = Duration::from_millis(200);
 
 impl Kubelet {
     /// The mirror of this exact version of the Pod, if the API has it.
-    pub(super) fn mirror_of(&self, one: &Running) -> Option<&Value> {
+    pub(super) fn mirror_of(&self, one: &Entry) -> Option<&Value> {
         self.mirrors
             .get(&object::key(&one.pod))
             .filter(|mirror| object::annotation(mirror, CONFIG_HASH) == object::uid(&one.pod))
@@ -25,14 +25,9 @@ impl Kubelet {
 
     /// Deletes a Pod from the API at once, in the background.
     pub(super) fn delete(&self, pod: &Value, uid: &str) {
-        let client = self.client.clone();
+        let client = self.context.client.clone();
         let path = path(pod);
-        let options = json!({
-            "apiVersion": "v1",
-            "gracePeriodSeconds": 0,
-            "kind": "DeleteOptions",
-            "preconditions": { "uid": uid },
-        });
+        let options = crate::status::delete_options(uid);
         tokio::spawn(async move {
             // After a longer outage, the relist triggers another attempt.
             for _ in 0..50 {
@@ -50,10 +45,11 @@ impl Kubelet {
         let name = object::key(&mirror);
         let hash = object::annotation(&mirror, CONFIG_HASH).to_owned();
         let uid = object::uid(&mirror).to_owned();
-        let wanted = self
-            .running
+        let runs = self
+            .pods
             .get(&hash)
-            .is_some_and(|one| one.is_static && object::key(&one.pod) == name);
+            .is_some_and(|one| manifest::is_static(&one.pod) && object::key(&one.pod) == name);
+        let wanted = runs || self.pending.iter().any(|pod| object::uid(pod) == hash);
         let deleting = object::deleting(&mirror);
         if !wanted || deleting {
             // The mirror is outdated, orphaned or being deleted. Delete it; it is recreated if its
@@ -75,8 +71,8 @@ impl Kubelet {
             return;
         }
         let mut absent = Vec::new();
-        for one in self.running.values() {
-            if !one.is_static || one.stopping || self.mirror_of(one).is_some() {
+        for one in self.pods.values() {
+            if !manifest::is_static(&one.pod) || one.is_gone || self.mirror_of(one).is_some() {
                 continue;
             }
             match self.mirrors.get(&object::key(&one.pod)) {
@@ -92,8 +88,8 @@ impl Kubelet {
     }
 
     fn make_mirror(&self, mirror: Value) {
-        let client = self.client.clone();
-        let told = self.shared.told.clone();
+        let client = self.context.client.clone();
+        let reports = self.reports.clone();
         tokio::spawn(async move {
             let namespace = object::namespace(&mirror);
             let collection = resources::PODS.path(namespace, "");
@@ -112,7 +108,7 @@ impl Kubelet {
                     true
                 }
             };
-            let _ = told.send(Told::MirrorMade { name, again });
+            let _ = reports.send(Report::MirrorCreated { name, again });
         });
     }
 }

@@ -10,11 +10,13 @@ mod control;
 mod launcher;
 mod layers;
 mod limits;
+mod link;
 mod log;
 mod pod;
 mod root;
 mod shim;
 mod spec;
+mod tmpfs;
 mod usage;
 
 use std::fs;
@@ -43,8 +45,10 @@ pub use launcher::Launcher;
 pub(crate) use launcher::run as run_shim;
 pub use layers::read_in_image;
 pub use limits::{Limits, delegated_cgroup};
+pub use link::PodLink;
 pub use pod::PodNamespaces;
 pub use spec::{Bind, ContainerSpec, ImageRoot, Propagation};
+pub use tmpfs::{mount_tmpfs, unmount};
 pub use usage::{Processes, Usage};
 
 /// How a container ended.

@@ -119,7 +119,7 @@ impl PodNamespaces {
 }
 
 /// These namespaces are per thread, so a thread that changes them must not be used again.
-fn on_new_thread(work: &mut (dyn FnMut() -> Result<()> + Send)) -> Result<()> {
+pub(super) fn on_new_thread(work: &mut (dyn FnMut() -> Result<()> + Send)) -> Result<()> {
     std::thread::scope(|scope| {
         let thread = std::thread::Builder::new()
             .spawn_scoped(scope, work)

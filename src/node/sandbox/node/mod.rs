@@ -181,6 +181,11 @@ fn enter_own_namespaces(plan: &Plan<'_>, channel: &OwnedFd) -> Result<()> {
     netlink
         .add_default_route("eth0", plan.subnet.gateway())
         .context("give the node its default route")?;
+    for (subnet, gateway) in &plan.node.routes {
+        netlink
+            .add_route("eth0", subnet.host(0), subnet.prefix, Some(*gateway))
+            .context("add a route on the node")?;
+    }
     // Mount over the sysfs that shows the fabric's interfaces. On failure, that one stays.
     let _ = mounts::mount_sys();
     // Lets `ping` work for every user; an older kernel may refuse it.

@@ -1,0 +1,103 @@
+//! Container log files: their links, rotation and removal. The runtime writes them.
+//!
+//! Errors are ignored, because none of this should keep a container from running.
+
+use std::{
+    fs,
+    path::{Path, PathBuf},
+};
+
+use cri::log::{Options, Reader};
+use kube_api::object;
+use serde_json::Value;
+
+use crate::paths;
+
+const LINKS: &str = "/var/log/containers";
+/// The defaults of `containerLogMaxSize` and `containerLogMaxFiles`.
+const MAX_SIZE_BYTES: u64 = 10 << 20;
+const MAX_FILES: usize = 5;
+
+/// The log of one run of a container.
+pub struct Log {
+    file: PathBuf,
+    link: PathBuf,
+}
+
+impl Log {
+    pub fn new(pod: &Value, container: &str, attempt: u32, id: &str) -> Self {
+        let (name, namespace) = (object::name(pod), object::namespace(pod));
+        Self {
+            file: paths::log_dir(pod).join(format!("{container}/{attempt}.log")),
+            link: format!("{LINKS}/{name}_{namespace}_{container}-{id}.log").into(),
+        }
+    }
+
+    pub fn create_link(&self) {
+        let _ = fs::create_dir_all(LINKS);
+        let _ = std::os::unix::fs::symlink(&self.file, &self.link);
+    }
+
+    /// The rotated files, oldest first.
+    fn rotated(&self) -> Vec<PathBuf> {
+        let entries = fs::read_dir(self.file.parent().unwrap_or(Path::new("")));
+        let mut files: Vec<PathBuf> = entries
+            .into_iter()
+            .flatten()
+            .flatten()
+            .map(|entry| entry.path())
+            .collect();
+        files.retain(|file| file.with_extension("") == self.file);
+        files.sort();
+        files
+    }
+
+    /// Renames the file if it is too large. Returns whether the runtime must reopen it.
+    pub fn rotate(&self) -> bool {
+        let Ok(metadata) = fs::metadata(&self.file) else {
+            return true;
+        };
+        if metadata.len() < MAX_SIZE_BYTES {
+            return false;
+        }
+        for file in self.rotated().iter().rev().skip(MAX_FILES - 2) {
+            let _ = fs::remove_file(file);
+        }
+        let extension = jiff::Timestamp::now()
+            .strftime("log.%Y%m%d-%H%M%S")
+            .to_string();
+        fs::rename(&self.file, self.file.with_extension(extension)).is_ok()
+    }
+
+    pub fn remove(&self) {
+        for file in self.rotated().iter().chain([&self.file, &self.link]) {
+            let _ = fs::remove_file(file);
+        }
+    }
+
+    /// The last 80 lines, and at most 2 KiB, for `FallbackToLogsOnError`.
+    pub fn tail(&self) -> String {
+        let options = Options {
+            tail_lines: Some(80),
+            ..Options::default()
+        };
+        let (mut reader, mut output) = (Reader::open(&self.file, options), Vec::new());
+        while let Ok(Ok(Some(line))) = reader.as_mut().map(Reader::next_line) {
+            output.extend(line.text);
+        }
+        String::from_utf8_lossy(&output[output.len().saturating_sub(2048)..]).into_owned()
+    }
+}
+
+/// The end of a file; empty if it is unreadable.
+pub fn tail(path: &Path, limit_bytes: u64) -> String {
+    use std::io::{Read, Seek, SeekFrom};
+    let mut bytes = Vec::new();
+    let _ = fs::File::open(path).and_then(|mut file| {
+        file.seek(SeekFrom::Start(
+            file.metadata()?.len().saturating_sub(limit_bytes),
+        ))?;
+        file.take(limit_bytes).read_to_end(&mut bytes)
+    });
+    String::from_utf8_lossy(&bytes).into_owned()
+}

@@ -1,0 +1,228 @@
+//! The connection to the container runtime: its health, its events, and the Pods that it has.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use cri::{Client, method, v1};
+use serde_json::{Value, json};
+use tokio::{
+    sync::{mpsc, watch},
+    time::{Instant, sleep, timeout},
+};
+
+use crate::manifest::CONFIG_SOURCE;
+
+/// The label that ties sandboxes and containers to their Pod.
+pub const POD_UID: &str = "io.kubernetes.pod.uid";
+/// The annotation that lets a container be stopped properly once its Pod is unknown.
+pub const GRACE_PERIOD: &str = "io.kubernetes.pod.terminationGracePeriod";
+
+/// How long the runtime may be unreachable, at startup and later. It restarts much faster.
+const PATIENCE: Duration = Duration::from_secs(3);
+const STATUS_PERIOD: Duration = Duration::from_secs(1);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// What the Node reports about its runtime.
+#[derive(Clone, Default, PartialEq)]
+pub struct Health {
+    /// Such as `containerd://2.2.0`.
+    pub version: String,
+    pub is_down: bool,
+    /// Why Pods can't get a network.
+    pub network_error: Option<String>,
+}
+
+impl Health {
+    /// Why the Node isn't ready.
+    pub fn problem(&self) -> Option<String> {
+        let down = "container runtime is down";
+        match (self.is_down, &self.network_error) {
+            (true, Some(network)) => Some(format!("[{down}, {network}]")),
+            (true, None) => Some(down.into()),
+            (false, network) => network.clone(),
+        }
+    }
+}
+
+/// Connects to the runtime, which may still be starting.
+///
+/// # Errors
+/// The real kubelet's message.
+pub async fn connect(endpoint: &str) -> Result<(Client, Health), String> {
+    let began = Instant::now();
+    loop {
+        let client = Client::new(endpoint.strip_prefix("unix://").unwrap_or(endpoint));
+        match client.call(method::VERSION, &v1::Empty {}).await {
+            Ok(found) => {
+                let version = format!(
+                    "{}://{}",
+                    found.runtime_name,
+                    found.runtime_version.trim_start_matches('v')
+                );
+                let network_error = network_error(&client).await.map_err(cri::describe)?;
+                return Ok((
+                    client,
+                    Health {
+                        version,
+                        is_down: false,
+                        network_error,
+                    },
+                ));
+            }
+            Err(_) if began.elapsed() < PATIENCE => sleep(began.elapsed() / 8).await,
+            Err(error) => {
+                return Err(format!(
+                    "validate service connection: validate CRI v1 runtime API for endpoint {endpoint:?}: {}",
+                    cri::describe(error)
+                ));
+            }
+        }
+    }
+}
+
+async fn network_error(client: &Client) -> cri::Result<Option<String>> {
+    let response = timeout(
+        STATUS_TIMEOUT,
+        client.call(method::STATUS, &v1::StatusRequest::default()),
+    )
+    .await
+    .map_err(|_| cri::Status::deadline_exceeded("context deadline exceeded"))??;
+    let conditions = response.status.unwrap_or_default().conditions;
+    let failed = conditions
+        .iter()
+        .find(|one| one.r#type == "NetworkReady" && !one.status);
+    Ok(failed.map(|failed| {
+        format!(
+            "container runtime network not ready: NetworkReady=false reason:{} message:{}",
+            failed.reason, failed.message
+        )
+    }))
+}
+
+/// Keeps `health` up to date, forever.
+pub async fn monitor(client: Client, health: watch::Sender<Health>) {
+    let (mut last_seen, mut failures) = (Instant::now(), 0_u64);
+    loop {
+        sleep(STATUS_PERIOD).await;
+        let mut now = health.borrow().clone();
+        let problem = match network_error(&client).await {
+            Ok(error) => {
+                last_seen = Instant::now();
+                now.network_error.clone_from(&error);
+                error.map(|error| ("Container runtime network not ready", error))
+            }
+            Err(error) => Some((
+                "Container runtime sanity check failed",
+                cri::describe(error),
+            )),
+        };
+        failures = if problem.is_some() { failures + 1 } else { 0 };
+        if let Some((message, error)) = problem
+            && failures % 5 == 1
+        {
+            go::klog::error_s(message, &[("err", &error)]);
+        }
+        now.is_down = last_seen.elapsed() > PATIENCE;
+        if *health.borrow() != now {
+            health.send_replace(now);
+        }
+    }
+}
+
+/// Sends a Pod's UID whenever something of it stops or is removed, forever. `None` stands for all
+/// Pods: events may have been missed.
+pub async fn watch_events(client: Client, changed: mpsc::UnboundedSender<Option<String>>) {
+    use v1::ContainerEventType::{ContainerDeletedEvent, ContainerStoppedEvent};
+    loop {
+        if let Ok(mut events) = client.open(method::GET_CONTAINER_EVENTS.path, &[]).await {
+            let _ = changed.send(None);
+            while let Ok(bytes) = events.receive().await {
+                let event: v1::ContainerEventResponse = cri::decode(&bytes).unwrap_or_default();
+                if matches!(
+                    event.container_event_type(),
+                    ContainerStoppedEvent | ContainerDeletedEvent
+                ) {
+                    let _ = changed.send(
+                        event
+                            .pod_sandbox_status
+                            .and_then(|pod| Some(pod.metadata?.uid)),
+                    );
+                }
+            }
+        }
+        sleep(Duration::from_millis(200)).await;
+    }
+}
+
+/// The sandboxes and containers of one Pod, or of all, newest first.
+pub async fn list(
+    client: &Client,
+    uid: Option<&str>,
+) -> cri::Result<(Vec<v1::PodSandbox>, Vec<v1::Container>)> {
+    let label_selector = BTreeMap::from_iter(uid.map(|uid| (POD_UID.to_owned(), uid.to_owned())));
+    let filter = Some(v1::PodSandboxFilter {
+        label_selector: label_selector.clone(),
+        ..Default::default()
+    });
+    let mut sandboxes = client
+        .call(
+            method::LIST_POD_SANDBOX,
+            &v1::ListPodSandboxRequest { filter },
+        )
+        .await?
+        .items;
+    let filter = Some(v1::ContainerFilter {
+        label_selector,
+        ..Default::default()
+    });
+    let mut containers = client
+        .call(
+            method::LIST_CONTAINERS,
+            &v1::ListContainersRequest { filter },
+        )
+        .await?
+        .containers;
+    sandboxes.sort_by_key(|sandbox| -sandbox.created_at);
+    containers.sort_by_key(|container| -container.created_at);
+    Ok((sandboxes, containers))
+}
+
+/// The Pods that an earlier kubelet left behind, with just enough of their specs to stop them.
+pub async fn leftovers(client: &Client) -> cri::Result<Vec<Value>> {
+    let (sandboxes, containers) = list(client, None).await?;
+    let mut pods = BTreeMap::new();
+    for entry in std::fs::read_dir(crate::paths::PODS)
+        .into_iter()
+        .flatten()
+        .flatten()
+    {
+        let uid = entry.file_name().to_string_lossy().into_owned();
+        pods.insert(uid.clone(), json!({"metadata": {"uid": uid}}));
+    }
+    for sandbox in sandboxes {
+        // Leave sandboxes alone that no kubelet created.
+        let Some(source) = sandbox.annotations.get(CONFIG_SOURCE) else {
+            continue;
+        };
+        let v1::PodSandboxMetadata {
+            name,
+            uid,
+            namespace,
+            ..
+        } = sandbox.metadata.unwrap_or_default();
+        let own = containers
+            .iter()
+            .filter(|one| one.labels.get(POD_UID) == Some(&uid));
+        let grace: Option<u64> = own
+            .clone()
+            .find_map(|one| one.annotations.get(GRACE_PERIOD)?.parse().ok());
+        let specs: Vec<Value> = own
+            .filter_map(|one| Some(json!({"name": one.metadata.as_ref()?.name})))
+            .collect();
+        let pod = json!({
+            "metadata": {"name": name, "namespace": namespace, "uid": uid, "annotations": {CONFIG_SOURCE: source}},
+            "spec": {"containers": specs, "terminationGracePeriodSeconds": grace},
+        });
+        pods.insert(uid, pod);
+    }
+    Ok(pods.into_values().collect())
+}

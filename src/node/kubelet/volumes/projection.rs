@@ -1,0 +1,185 @@
+//! Volumes whose files come from the API: `configMap`, `secret`, `downwardAPI` and `projected`.
+
+use std::{collections::BTreeMap, fs, io, path::Path, time::Duration};
+
+use kube_api::object::{self, list, text};
+use kube_api::resources::{CONFIG_MAPS, SECRETS, SERVICE_ACCOUNTS};
+use serde_json::{Value, json};
+use tokio::time::Instant;
+
+use super::{
+    files::{self, Files},
+    fs_group,
+};
+use crate::{
+    context::{Context, entries},
+    downward,
+};
+
+/// The field of each kind of volume, and the name of its plugin.
+const PLUGINS: [(&str, &str); 4] = [
+    ("configMap", "configmap"),
+    ("secret", "secret"),
+    ("downwardAPI", "downward-api"),
+    ("projected", "projected"),
+];
+
+/// `None` for other kinds of volumes.
+pub fn plugin(spec: &Value) -> Option<&'static str> {
+    PLUGINS
+        .iter()
+        .find(|(field, _)| spec.get(field).is_some())
+        .map(|(_, plugin)| *plugin)
+}
+
+/// One volume.
+#[derive(Default)]
+pub struct Projection {
+    /// By the index of the source: the API's answer, when it came, and how long it is good for.
+    cache: BTreeMap<usize, (Value, Instant, Duration)>,
+    written: Option<Files>,
+}
+
+impl Projection {
+    /// Brings the files in `dir` up to date. On failure they stay as they are.
+    pub async fn update(
+        &mut self,
+        context: &Context,
+        pod: &Value,
+        spec: &Value,
+        dir: &Path,
+    ) -> Result<(), String> {
+        let sources = spec
+            .get("projected")
+            .map_or(std::slice::from_ref(spec), |projected| {
+                list(projected, "sources")
+            });
+        let default_mode = PLUGINS
+            .iter()
+            .find_map(|(field, _)| spec[field]["defaultMode"].as_u64());
+        let mut files = Files::new();
+        for (index, source) in sources.iter().enumerate() {
+            let mut fields = source.as_object().into_iter().flatten();
+            let Some((kind, source)) = fields.find(|(field, _)| *field != "name") else {
+                continue;
+            };
+            if self
+                .cache
+                .get(&index)
+                .is_none_or(|(_, since, lifetime)| since.elapsed() >= *lifetime)
+            {
+                let (answer, lifetime) = fetch(context, pod, kind, source).await?;
+                self.cache.insert(index, (answer, Instant::now(), lifetime));
+            }
+            project(
+                pod,
+                kind,
+                source,
+                &self.cache[&index].0,
+                &mut |item, contents| {
+                    let mode = item["mode"].as_u64().or(default_mode).unwrap_or(0o644);
+                    files.insert(text(item, "path").into(), (contents, mode as u32));
+                },
+            )?;
+        }
+        if self.written.as_ref() != Some(&files) {
+            write(pod, spec, dir, &files).map_err(|error| go::errno(&error))?;
+            self.written = Some(files);
+        }
+        Ok(())
+    }
+}
+
+fn write(pod: &Value, spec: &Value, dir: &Path, files: &Files) -> io::Result<()> {
+    // After a restart of the kubelet, a `subPath` may still be using them.
+    if files::has(dir, files) {
+        return Ok(());
+    }
+    fs::create_dir_all(dir)?;
+    if spec.get("configMap").is_some() {
+        files::set_mode(dir, 0o777)?;
+    } else {
+        sandbox::container::mount_tmpfs(dir, None)?;
+    }
+    files::write_atomically(dir, files, fs_group(pod))
+}
+
+/// What a source needs from the API, and how long that may be cached.
+async fn fetch(
+    context: &Context,
+    pod: &Value,
+    kind: &str,
+    source: &Value,
+) -> Result<(Value, Duration), String> {
+    let found = match kind {
+        "configMap" => context.referenced(&CONFIG_MAPS, pod, source).await?,
+        "secret" => context.referenced(&SECRETS, pod, source).await?,
+        "serviceAccountToken" => return token(context, pod, source).await,
+        "downwardAPI" => Value::Null,
+        other => return Err(format!("kubedrill does not support {other} projections")),
+    };
+    let lifetime = match object::name(&found) {
+        _ if found["immutable"] == true => Duration::MAX,
+        // Every Pod mounts it, and it hardly ever changes.
+        "kube-root-ca.crt" => Duration::from_secs(600),
+        _ => Duration::ZERO,
+    };
+    Ok((found, lifetime))
+}
+
+/// A token is renewed after 80 % of its lifetime.
+async fn token(
+    context: &Context,
+    pod: &Value,
+    source: &Value,
+) -> Result<(Value, Duration), String> {
+    let seconds = source["expirationSeconds"].as_u64().unwrap_or(3600);
+    let request = json!({"apiVersion": "authentication.k8s.io/v1", "kind": "TokenRequest", "spec": {
+        "audiences": source["audience"].as_str().as_slice(),
+        "expirationSeconds": seconds,
+        "boundObjectRef": {"apiVersion": "v1", "kind": "Pod", "name": object::name(pod), "uid": object::uid(pod)},
+    }});
+    let path = SERVICE_ACCOUNTS.path(object::namespace(pod), text(pod, "spec.serviceAccountName"))
+        + "/token";
+    let answer = context.client.post_path(&path, &request).await;
+    Ok((
+        answer.map_err(|error| format!("failed to fetch token: {error}"))?,
+        Duration::from_secs(seconds / 5 * 4),
+    ))
+}
+
+/// Calls `add` with the item (`path` and `mode`) and the contents of each of a source's files.
+fn project(
+    pod: &Value,
+    kind: &str,
+    source: &Value,
+    answer: &Value,
+    add: &mut dyn FnMut(&Value, Vec<u8>),
+) -> Result<(), String> {
+    if kind == "serviceAccountToken" {
+        let item = json!({"path": source["path"], "mode": fs_group(pod).map(|_| 0o600)});
+        add(&item, text(answer, "status.token").into());
+    }
+    let mut data = entries(answer, "data");
+    data.extend(entries(answer, "binaryData"));
+    let items = list(source, "items");
+    for item in items {
+        let key = text(item, "key");
+        match (kind, data.get(key)) {
+            ("downwardAPI", _) => add(item, downward::resolve(pod, &Value::Null, item)?.into()),
+            (_, Some(contents)) => add(item, contents.clone()),
+            _ if source["optional"] == true => {}
+            ("secret", _) => return Err(format!("references non-existent secret key: {key}")),
+            _ => {
+                return Err(format!(
+                    "configmap references non-existent config key: {key}"
+                ));
+            }
+        }
+    }
+    if items.is_empty() {
+        data.into_iter()
+            .for_each(|(key, contents)| add(&json!({"path": key}), contents));
+    }
+    Ok(())
+}

@@ -1,0 +1,220 @@
+//! Brings the worker's state in line with the runtime's, and removes what is no longer needed.
+
+use cri::{
+    method,
+    v1::{self, ContainerState, PodSandboxState},
+};
+use kube_api::object;
+
+use super::{Worker, since};
+use crate::{
+    logs::{self, Log},
+    paths,
+    probe::{Findings, Probes},
+    runtime,
+    state::Run,
+};
+
+fn inspect(id: &str) -> v1::InspectRequest {
+    v1::InspectRequest {
+        id: id.into(),
+        verbose: false,
+    }
+}
+
+fn name_and_attempt(container: &v1::Container) -> (&str, u32) {
+    container
+        .metadata
+        .as_ref()
+        .map_or(("", 0), |metadata| (&metadata.name, metadata.attempt))
+}
+
+impl Worker {
+    pub(super) async fn observe(&mut self) -> cri::Result<()> {
+        (self.sandboxes, self.containers) =
+            runtime::list(&self.context.runtime, Some(object::uid(&self.pod))).await?;
+        let ready = self
+            .sandboxes
+            .first()
+            .filter(|one| one.state() == PodSandboxState::SandboxReady);
+        let ready = ready.map(|sandbox| sandbox.id.clone());
+        if let Some(id) = &ready
+            && ready != self.state.sandbox
+            && !object::flag(&self.pod, "spec.hostNetwork")
+        {
+            let response = self
+                .context
+                .runtime
+                .call(method::POD_SANDBOX_STATUS, &inspect(id))
+                .await?;
+            self.state.pod_ip = response
+                .status
+                .and_then(|status| status.network)
+                .unwrap_or_default()
+                .ip;
+        }
+        self.state.sandbox = ready;
+        for index in 0..self.slots.len() {
+            self.observe_container(index).await?;
+            self.observe_probes(index);
+        }
+        Ok(())
+    }
+
+    async fn observe_container(&mut self, index: usize) -> cri::Result<()> {
+        let container = &mut self.state.containers[index];
+        for listed in self.containers.iter().rev() {
+            let (name, attempt) = name_and_attempt(listed);
+            if name != container.name() || listed.state() == ContainerState::ContainerCreated {
+                continue;
+            }
+            let known = container.current.as_ref();
+            let is_new = known.is_none_or(|run| run.attempt < attempt);
+            if !is_new
+                && known.is_some_and(|run| {
+                    run.status.id != listed.id || run.status.state == listed.state
+                })
+            {
+                continue;
+            }
+            let response = self
+                .context
+                .runtime
+                .call(method::CONTAINER_STATUS, &inspect(&listed.id))
+                .await?;
+            let mut run = Run {
+                status: response.status.unwrap_or_default(),
+                attempt,
+                sandbox: listed.pod_sandbox_id.clone(),
+                is_removed: false,
+            };
+            if run.is_running() {
+                container.waiting = None;
+            } else {
+                add_termination_message(&self.pod, &container.spec, &mut run);
+            }
+            let replaced = container.current.replace(run);
+            if is_new {
+                container.previous = replaced;
+            }
+        }
+        if container.current.is_none() {
+            container.current = Run::from_api(container.reported(&self.status));
+        }
+        if let Some(run) = &mut container.current
+            && !run.is_removed
+            && self
+                .containers
+                .iter()
+                .all(|listed| listed.id != run.status.id)
+        {
+            run.mark_removed();
+            // Removing a crashed container is the usual way to skip its back-off.
+            (self.slots[index].restart_delay, self.slots[index].retry_at) = Default::default();
+        }
+        Ok(())
+    }
+
+    /// Starts or ends a container's probes, and takes over their findings.
+    fn observe_probes(&mut self, index: usize) {
+        let container = &self.state.containers[index];
+        match container.running().filter(|_| !self.is_stopping()) {
+            None => self.slots[index].probes = None,
+            Some(run) if self.slots[index].probes.is_none() => {
+                let reported = container.reported(&self.status);
+                let was = |field: &str| {
+                    reported[field] == true
+                        && object::text(reported, "containerID").ends_with(&run.status.id)
+                };
+                let known = Findings {
+                    started: was("started"),
+                    ready: was("ready"),
+                    failed: None,
+                };
+                let target = self.target(index, &run.status.id);
+                self.slots[index].probes = Some(Probes::start(
+                    target,
+                    since(run.status.started_at),
+                    known,
+                    self.wake.clone(),
+                ));
+            }
+            Some(_) => {}
+        }
+        let found = self.slots[index]
+            .probes
+            .as_ref()
+            .map(Probes::findings)
+            .unwrap_or_default();
+        let container = &mut self.state.containers[index];
+        (container.started, container.ready) = (found.started, found.started && found.ready);
+    }
+
+    pub(super) fn log(&self, container: &v1::Container) -> Log {
+        let (name, attempt) = name_and_attempt(container);
+        Log::new(&self.pod, name, attempt, &container.id)
+    }
+
+    /// Rotates logs, and removes the containers that the status doesn't mention and the old
+    /// sandboxes that are empty.
+    pub(super) async fn collect_garbage(&self) -> cri::Result<()> {
+        let runtime = &self.context.runtime;
+        let mut mentioned = Vec::new();
+        for container in &self.state.containers {
+            mentioned.extend(&container.current);
+            mentioned.extend(
+                container
+                    .previous
+                    .as_ref()
+                    .filter(|_| container.waiting.is_none()),
+            );
+        }
+        for container in &self.containers {
+            let (id, log) = (
+                v1::Id {
+                    id: container.id.clone(),
+                },
+                self.log(container),
+            );
+            if mentioned.iter().all(|run| run.status.id != container.id) {
+                runtime.call(method::REMOVE_CONTAINER, &id).await?;
+                log.remove();
+            } else if container.state() == ContainerState::ContainerRunning && log.rotate() {
+                // The next sync tries again, as long as the file is missing.
+                let _ = runtime.call(method::REOPEN_CONTAINER_LOG, &id).await;
+            }
+        }
+        for sandbox in self.sandboxes.iter().skip(1) {
+            if self
+                .containers
+                .iter()
+                .all(|container| container.pod_sandbox_id != sandbox.id)
+            {
+                runtime
+                    .call(
+                        method::REMOVE_POD_SANDBOX,
+                        &v1::Id {
+                            id: sandbox.id.clone(),
+                        },
+                    )
+                    .await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn add_termination_message(pod: &serde_json::Value, spec: &serde_json::Value, run: &mut Run) {
+    let (name, status) = (object::text(spec, "name"), &mut run.status);
+    let mut message = logs::tail(&paths::termination_log(pod, name, run.attempt), 4096);
+    if message.is_empty()
+        && status.exit_code != 0
+        && spec["terminationMessagePolicy"] == "FallbackToLogsOnError"
+    {
+        message = Log::new(pod, name, run.attempt, &status.id).tail();
+    }
+    if !message.is_empty() && !status.message.is_empty() {
+        status.message += ": ";
+    }
+    status.message += &message;
+}

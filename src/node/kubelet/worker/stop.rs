@@ -1,0 +1,187 @@
+//! Stops containers, and tears a Pod down.
+
+use std::time::Duration;
+
+use cri::{method, v1};
+use futures_util::future::join_all;
+use kube_api::object;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::{RETRY, Report, Worker};
+use crate::{
+    action::Target,
+    manifest, paths, runtime,
+    state::{self, Role},
+};
+
+/// What a container gets between SIGTERM and SIGKILL, however little of its grace period is left.
+const MIN_GRACE_SECONDS: u64 = 2;
+/// How long a static Pod's containers outlast it, so that `crictl logs` shows why it failed. The
+/// real kubelet collects garbage once a minute.
+const STATIC_POD_KEPT: Duration = Duration::from_secs(60);
+
+/// Runs a container's `preStop` hook and stops it. `message` is for the event.
+pub async fn kill(target: &Target, message: &str, grace_seconds: u64) -> cri::Result<()> {
+    let began = Instant::now();
+    announce(target, message, grace_seconds).await;
+    signal(target, began, grace_seconds).await
+}
+
+async fn announce(target: &Target, message: &str, grace_seconds: u64) {
+    target.record("Normal", "Killing", message);
+    if grace_seconds > 0 {
+        let _ = timeout(
+            Duration::from_secs(grace_seconds),
+            target.hook("preStop", "PreStopHook"),
+        )
+        .await;
+    }
+}
+
+async fn signal(target: &Target, began: Instant, grace_seconds: u64) -> cri::Result<()> {
+    let timeout = grace_seconds
+        .saturating_sub(began.elapsed().as_secs())
+        .max(MIN_GRACE_SECONDS) as i64;
+    let request = v1::StopContainerRequest {
+        container_id: target.id.clone(),
+        timeout,
+    };
+    target
+        .context
+        .runtime
+        .call(method::STOP_CONTAINER, &request)
+        .await
+        .map(drop)
+}
+
+impl Worker {
+    /// Runs all hooks at once. Sidecars get their signal after the others have exited, last first.
+    pub(super) async fn stop_containers(&self, grace_seconds: u64) -> cri::Result<()> {
+        let (began, mut sidecars, mut others) = (Instant::now(), Vec::new(), Vec::new());
+        for (index, container) in self.state.containers.iter().enumerate() {
+            if let Some(run) = container.running() {
+                let group = if container.role == Role::Sidecar {
+                    &mut sidecars
+                } else {
+                    &mut others
+                };
+                group.push((
+                    self.target(index, &run.status.id),
+                    format!("Stopping container {}", container.name()),
+                ));
+            }
+        }
+        let (outcomes, _) = tokio::join!(
+            join_all(
+                others
+                    .iter()
+                    .map(|(target, message)| kill(target, message, grace_seconds))
+            ),
+            join_all(sidecars.iter().map(|(target, message)| announce(
+                target,
+                message,
+                grace_seconds
+            ))),
+        );
+        for (target, _) in sidecars.iter().rev() {
+            signal(target, began, grace_seconds).await?;
+        }
+        outcomes.into_iter().collect()
+    }
+
+    /// Also stops those that aren't ready, which may still hold an address.
+    pub(super) async fn stop_sandboxes(&mut self) -> cri::Result<()> {
+        for sandbox in &self.sandboxes {
+            self.context
+                .runtime
+                .call(
+                    method::STOP_POD_SANDBOX,
+                    &v1::Id {
+                        id: sandbox.id.clone(),
+                    },
+                )
+                .await?;
+        }
+        self.observe().await
+    }
+
+    /// Stops the whole Pod for good, and reports its final status.
+    pub(super) async fn terminate(&mut self) -> cri::Result<()> {
+        let mut requested = self.grace_seconds.clone();
+        loop {
+            self.refresh_spec();
+            self.observe().await?;
+            // Sidecars may take long, so show that the others have exited.
+            if !self.is_stopping()
+                && self
+                    .state
+                    .containers
+                    .iter()
+                    .any(|one| one.running().is_some())
+            {
+                self.report();
+            }
+            let own = match self.state.failure {
+                Some(("Evicted", _)) => 0,
+                _ => state::grace_seconds(&self.pod),
+            };
+            let grace_seconds = requested.borrow_and_update().unwrap_or(own);
+            tokio::select! {
+                stopped = self.stop_containers(grace_seconds) => break stopped?,
+                Ok(()) = requested.changed() => {}
+            }
+        }
+        self.stop_sandboxes().await?;
+        for container in &mut self.state.containers {
+            container.waiting = None;
+        }
+        // A static Pod may come back with the same UID and the same mirror.
+        self.state.is_terminated = !(manifest::is_static(&self.pod) && self.is_stopping());
+        self.report();
+        Ok(())
+    }
+
+    /// Removes a terminated Pod from the runtime, and tells the sync loop.
+    pub(super) async fn remove(&self) {
+        let report = || {
+            drop(self.reports.send(Report::Stopped {
+                uid: object::uid(&self.pod).into(),
+            }))
+        };
+        let is_static = manifest::is_static(&self.pod);
+        if is_static {
+            report();
+            sleep(STATIC_POD_KEPT).await;
+        }
+        while let Err(error) = self.remove_sandboxes().await {
+            self.log_error(&cri::describe(error));
+            sleep(RETRY).await;
+        }
+        if !is_static {
+            report();
+        }
+    }
+
+    async fn remove_sandboxes(&self) -> cri::Result<()> {
+        let client = &self.context.runtime;
+        let (sandboxes, containers) = runtime::list(client, Some(object::uid(&self.pod))).await?;
+        // If the Pod has come back, all of this belongs to its new worker.
+        if manifest::is_static(&self.pod)
+            && sandboxes
+                .iter()
+                .any(|new| self.sandboxes.iter().all(|old| old.id != new.id))
+        {
+            return Ok(());
+        }
+        for container in containers.iter().chain(&self.containers) {
+            self.log(container).remove();
+        }
+        let _ = std::fs::remove_dir_all(paths::log_dir(&self.pod));
+        for sandbox in sandboxes {
+            client
+                .call(method::REMOVE_POD_SANDBOX, &v1::Id { id: sandbox.id })
+                .await?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,255 @@
+//! One sync of a Pod: its sandbox, then its containers in order.
+
+use std::time::Duration;
+
+use cri::{method, v1};
+use kube_api::{object, resources};
+use tokio::time::Instant;
+
+use super::{RETRY, Worker, since};
+use crate::{
+    spec,
+    state::{self, Container, Role},
+    volumes,
+};
+
+impl Worker {
+    pub(super) async fn sync(&mut self) -> cri::Result<()> {
+        self.refresh_spec();
+        self.observe().await?;
+        self.enforce_limits();
+        if self.state.is_finished(&self.pod) {
+            return Ok(());
+        }
+        self.report();
+        self.collect_garbage().await?;
+        if self.volumes.borrow_and_update().is_none() {
+            return Ok(());
+        }
+        if self.state.sandbox.is_none() && self.is_due(self.sandbox_retry_at) {
+            self.replace_sandbox().await?;
+        }
+        if let Some(sandbox) = self.state.sandbox.clone() {
+            self.restart_all_if_asked(&sandbox).await?;
+            self.sync_containers(&sandbox).await?;
+        }
+        if !self.state.is_finished(&self.pod) && !self.is_stopping() {
+            self.report();
+        }
+        Ok(())
+    }
+
+    /// Fails the Pod if it has run too long or written too much.
+    fn enforce_limits(&mut self) {
+        let started = kube_api::time::parse(object::text(&self.status, "startTime"));
+        if let Some(seconds) = self.pod["spec"]["activeDeadlineSeconds"].as_u64() {
+            let age = started.map_or(Duration::ZERO, |time| {
+                since(time.saturating_mul(1_000_000_000))
+            });
+            if let Some(left) = Duration::from_secs(seconds).checked_sub(age) {
+                self.sync_in(left.min(RETRY));
+            } else {
+                self.fail(
+                    "Normal",
+                    "DeadlineExceeded",
+                    "Pod was active on the node longer than the specified deadline".into(),
+                );
+            }
+        }
+        if let Some(message) = volumes::exceeded_limit(&self.pod) {
+            self.fail("Warning", "Evicted", message);
+        }
+    }
+
+    fn fail(&mut self, kind: &str, reason: &'static str, message: String) {
+        self.record(None, kind, reason, &message);
+        self.state.failure = Some((reason, message));
+    }
+
+    async fn replace_sandbox(&mut self) -> cri::Result<()> {
+        if !self.sandboxes.is_empty() {
+            self.stop_containers(state::grace_seconds(&self.pod))
+                .await?;
+            self.stop_sandboxes().await?;
+            if self.state.is_finished(&self.pod) {
+                return Ok(());
+            }
+        }
+        let Err((reason, message)) = self.create_sandbox().await else {
+            self.sandbox_failures = 0;
+            for slot in &mut self.slots {
+                (slot.restart_delay, slot.retry_at) = Default::default();
+            }
+            return self.observe().await;
+        };
+        self.record(None, "Warning", reason, &message);
+        self.log_error(&message);
+        self.sandbox_failures += 1;
+        let delay = RETRY
+            * self
+                .sandbox_failures
+                .min(if reason == "NetworkNotReady" { 2 } else { 10 });
+        self.sandbox_retry_at = Some(Instant::now() + delay);
+        self.sync_in(delay);
+        Ok(())
+    }
+
+    async fn create_sandbox(&self) -> Result<(), state::Problem> {
+        let context = &self.context;
+        if let Some(error) = &context.health.borrow().network_error
+            && !object::flag(&self.pod, "spec.hostNetwork")
+        {
+            return Err(("NetworkNotReady", format!("network is not ready: {error}")));
+        }
+        let failed = |why: String| {
+            (
+                "FailedCreatePodSandBox",
+                format!("Failed to create pod sandbox: {why}"),
+            )
+        };
+        let mut runtime_handler = String::new();
+        if let Some(name) = self.pod["spec"]["runtimeClassName"].as_str() {
+            let class = context
+                .client
+                .get_path(&resources::RUNTIME_CLASSES.path("", name))
+                .await;
+            runtime_handler += object::text(
+                &class.map_err(|error| failed(error.to_string()))?,
+                "handler",
+            );
+        }
+        let previous = self
+            .sandboxes
+            .first()
+            .and_then(|sandbox| sandbox.metadata.as_ref());
+        if previous.is_some() {
+            self.record(
+                None,
+                "Normal",
+                "SandboxChanged",
+                "Pod sandbox changed, it will be killed and re-created.",
+            );
+        }
+        let config = Some(spec::sandbox::config(
+            &context.config,
+            &self.pod,
+            previous.map_or(0, |one| one.attempt + 1),
+        ));
+        let created = context
+            .runtime
+            .call(
+                method::RUN_POD_SANDBOX,
+                &v1::RunPodSandboxRequest {
+                    config,
+                    runtime_handler,
+                },
+            )
+            .await;
+        created
+            .map(drop)
+            .map_err(|error| failed(cri::describe(error)))
+    }
+
+    /// Starts the Pod over in the same sandbox if a container's `restartPolicyRules` say so.
+    async fn restart_all_if_asked(&mut self, sandbox: &str) -> cri::Result<()> {
+        let asks = |one: &Container| {
+            one.ran_in(sandbox) && one.rule_action() == Some("RestartAllContainers")
+        };
+        if !self.state.containers.iter().any(asks) {
+            return Ok(());
+        }
+        self.stop_containers(0).await?;
+        self.observe().await?;
+        for container in self
+            .state
+            .containers
+            .iter_mut()
+            .filter(|one| one.role != Role::Ephemeral)
+        {
+            if let Some(run) = &mut container.current {
+                run.sandbox.clear();
+                container.must_restart = true;
+            }
+        }
+        Ok(())
+    }
+
+    /// Init containers run once in each sandbox, and hold up all but ephemeral containers.
+    async fn sync_containers(&mut self, sandbox: &str) -> cri::Result<()> {
+        let is_initialized = self
+            .state
+            .with_role(Role::Regular)
+            .any(|one| one.ran_in(sandbox));
+        let mut is_blocked = false;
+        for index in 0..self.slots.len() {
+            let container = &self.state.containers[index];
+            let role = container.role;
+            let is_wanted = match role {
+                Role::Ephemeral => container.current.is_none(),
+                _ if is_blocked => false,
+                Role::Init => {
+                    !(is_initialized
+                        || container.ran_in(sandbox) && container.is_finished(&self.pod))
+                }
+                _ => !container.is_finished(&self.pod),
+            };
+            if container.running().is_some() {
+                self.supervise(index);
+            } else if is_wanted && !self.is_stopping() {
+                self.start(index, sandbox).await?;
+            }
+            let container = &self.state.containers[index];
+            is_blocked |= !is_initialized
+                && match role {
+                    Role::Init => !container.ran_in(sandbox) || container.exit_code() != Some(0),
+                    _ => role == Role::Sidecar && !container.started,
+                };
+        }
+        Ok(())
+    }
+
+    /// Stops a running container if its image was changed or a probe has failed.
+    fn supervise(&mut self, index: usize) {
+        let container = &self.state.containers[index];
+        let Some(run) = container.running() else {
+            return;
+        };
+        let failed = self.slots[index]
+            .probes
+            .as_ref()
+            .and_then(|probes| probes.findings().failed);
+        let mut grace_seconds = state::grace_seconds(&self.pod);
+        let (why, restarts) = if run.status.annotations.get(spec::container::HASH)
+            != Some(&spec::container::hash(&container.spec))
+        {
+            ("definition changed".to_owned(), true)
+        } else if let Some(kind) = failed {
+            let probe = &container.spec[format!("{kind}Probe")];
+            grace_seconds = probe["terminationGracePeriodSeconds"]
+                .as_u64()
+                .unwrap_or(grace_seconds);
+            (
+                format!("failed {kind} probe"),
+                container.restart_policy(&self.pod) != "Never",
+            )
+        } else {
+            return;
+        };
+        let name = container.name();
+        let message = match container.role {
+            Role::Init | Role::Sidecar => format!("Init container {name} {why}"),
+            _ if restarts => format!("Container {name} {why}, will be restarted"),
+            _ => format!("Container {name} {why}"),
+        };
+        let target = self.target(index, &run.status.id);
+        self.state.containers[index].must_restart = restarts;
+        let stopping = &mut self.slots[index].stopping;
+        // If an earlier attempt has ended, it failed.
+        stopping.try_join_next();
+        if stopping.is_empty() {
+            stopping.spawn(async move {
+                drop(super::stop::kill(&target, &message, grace_seconds).await)
+            });
+        }
+    }
+}

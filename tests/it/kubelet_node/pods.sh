@@ -1,0 +1,44 @@
+# Functions for the tables of pods.rs.
+cd /root
+until_ok 'kubectl get serviceaccount default'
+
+patience=60
+row() {
+  local output deadline=$((SECONDS + patience)) words
+  while :; do
+    output=$(eval "$1" 2>&1 </dev/null)
+    read -rd '' -a words <<<"$output"
+    eval "[[ \"\${words[*]}\" == $2 ]]" && return
+    [ $SECONDS -lt $deadline ] || break
+    sleep 0.1
+  done
+  printf '%s\n  expected: %s\n  printed:  %s\n' "$1" "$2" "${words[*]}"
+  patience=5
+}
+step() { eval "$1" >step.log 2>&1 </dev/null || { echo "$1: failed"; cat step.log; }; }
+
+# object KIND NAME FIELDS
+object() { printf -- '---\n{apiVersion: v1, kind: %s, metadata: {name: %s, labels: {app: %s}}, %s}\n' "$1" "$2" "$2" "$3"; }
+# container NAME SCRIPT [FIELDS]
+container() { echo "{name: $1, image: '${image:-busybox:1.37}', ${2:+command: [sh, -c, \"${2//\"/\\\"}\"],} $3}"; }
+# pod NAME SCRIPT [CONTAINER FIELDS [SPEC FIELDS]]; `once` is the same without restarts.
+pod() { object Pod "$1" "spec: {nodeName: ${node:-controlplane}, containers: [$(container c "$2" "$3")], $4}"; }
+once() { pod "$1" "$2" "$3" "restartPolicy: Never, $4"; }
+# with_volume NAME SOURCE [SCRIPT [MOUNT FIELDS [SPEC FIELDS]]] mounts a volume at /v.
+with_volume() { once "$1" "${3:-true}" "volumeMounts: [{name: v, mountPath: /v, $4}]" "volumes: [{name: v, $2}], $5"; }
+idle="trap 'exit 0' TERM; sleep 999 & wait"
+# The node's /srv/out as /out.
+out='volumeMounts: [{name: out, mountPath: /out}]'
+outs='volumes: [{name: out, hostPath: {path: /srv/out, type: DirectoryOrCreate}}]'
+
+# The columns READY, STATUS and RESTARTS.
+get() { set -- $(kubectl get pod "$1" --no-headers); echo "$2 $3 $4"; }
+status() { kubectl get pod "$1" -o "jsonpath={.status.$2}"; }
+of() { status "$1" "containerStatuses[0].$2"; }
+condition() { status "$1" "conditions[?(@.type==\"$2\")].$3"; }
+# events POD [REASON] prints their messages.
+events() { kubectl get events --field-selector "involvedObject.name=$1${2:+,reason=$2}" -o 'jsonpath={.items[*].message}'; }
+logs() { kubectl logs "$@"; }
+inside() { kubectl exec "$1" -c c -- sh -c "$2"; }
+fetch() ( exec 3<>"/dev/tcp/$(status "$1" podIP)/80" && printf 'GET / HTTP/1.0\r\n\r\n' >&3 && cat <&3 )
+node_ready() { kubectl get node "$1" -o 'jsonpath={range .status.conditions[?(@.type=="Ready")]}{.status} {.message}{end}'; }
