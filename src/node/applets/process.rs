@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::{env, thread, time::Duration};
 
 use nix::sys::signal::{SigSet, Signal};
+use nix::sys::signalfd::{SfdFlags, SignalFd};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 
 /// An exit status, or a message for standard error and the status 1.
@@ -61,7 +62,7 @@ pub fn wildcard(pattern: &str) -> impl Fn(&str) -> bool + use<> {
 }
 
 /// Signals that are received synchronously. Process 1 gets no others.
-pub struct Signals(SigSet);
+pub struct Signals(SignalFd);
 
 impl Signals {
     /// SIGINT, SIGTERM and `others`. Call this before starting any thread.
@@ -72,7 +73,11 @@ impl Signals {
             .copied()
             .collect();
         set.thread_block().expect("a valid signal set");
-        Self(set)
+        // sigwait(3) would hide the mask in /proc, where the runtime looks before it stops a container.
+        Self(
+            SignalFd::with_flags(&set, SfdFlags::SFD_CLOEXEC)
+                .expect("a file descriptor at startup"),
+        )
     }
 
     /// Waits for the next one, reaping orphans meanwhile.
@@ -81,9 +86,11 @@ impl Signals {
             while waitpid(None, Some(WaitPidFlag::WNOHANG))
                 .is_ok_and(|status| status != WaitStatus::StillAlive)
             {}
-            match self.0.wait() {
-                Ok(Signal::SIGCHLD) | Err(_) => {}
-                Ok(signal) => return signal,
+            if let Ok(Some(info)) = self.0.read_signal()
+                && let Ok(signal) = Signal::try_from(info.ssi_signo as i32)
+                && signal != Signal::SIGCHLD
+            {
+                return signal;
             }
         }
     }
