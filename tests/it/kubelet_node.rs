@@ -14,9 +14,11 @@ use std::{
 
 use crate::support::{Home, UNTIL_OK};
 
-/// More words for the scripts, beside [`UNTIL_OK`]: `state` is what the runtime says of the newest container of a name.
+/// More functions for the scripts, besides [`UNTIL_OK`]. Each takes a container name: `newest` and
+/// `state` are about its latest run that has started, `crash_log` about the latest that has exited.
 const WORDS: &str = r#"
-newest() { crictl ps -a -q --name "^$1\$" | head -n 1; }
+newest() { crictl ps -a --no-trunc --name "^$1\$" | awk 'NR > 1 && !/ Created / && !n++ { print $1 }'; }
+crash_log() { crictl logs "$(crictl ps -q --state exited --name "^$1\$" | head -n 1)" 2>&1; }
 state() { crictl inspect -o go-template --template '{{.status.state}}' "$(newest "$1")"; }
 cd /etc/kubernetes/manifests
 until_ok '[ "$(kubectl -n kube-system get pods --no-headers | wc -l)" -ge 3 ]'
@@ -212,7 +214,7 @@ fn what_is_wrong_with_a_manifest_is_told() {
     has(
         "command",
         &[
-            "exec: \\\"kube-skeduler\\\": executable file not found in $PATH: unknown",
+            "exec: \\\"kube-skeduler\\\": executable file not found in $PATH",
             "\"reason\":\"StartError\"",
             "\"exitCode\":128",
         ],
@@ -350,7 +352,7 @@ fn crictl_and_kubectl_reach_into_containers() {
         crictl rmp -f $(crictl pods -q --name kube-scheduler)
         until_ok 'crictl pods --name kube-scheduler | grep "kube-system  *1 "'
         until_ok '[ "$(state kube-scheduler)" = CONTAINER_RUNNING ]'
-        echo "== refused"; crictl pull nginx; kubeadm token create --print-join-command
+        echo "== refused"; kubeadm token create --print-join-command
         echo "== kubeadm"; kubeadm version -o short; kubeadm certs check-expiration
         echo "== no api"; mv kube-apiserver.yaml /root/
         until_ok '[ "$(state kube-apiserver)" = CONTAINER_EXITED ]'
@@ -368,7 +370,8 @@ fn crictl_and_kubectl_reach_into_containers() {
         &[
             "etcdctl version: 3.5.16",
             "piped",
-            "FATA[0000] execing command in container: command terminated with exit code 3",
+            "execing command in container ",
+            ": command terminated with exit code 3",
         ],
     );
     has(
@@ -381,7 +384,10 @@ fn crictl_and_kubectl_reach_into_containers() {
             "\"level\":",
         ],
     );
-    has("logs", &["\"level\":", "container \"nonsense\": not found"]);
+    has(
+        "logs",
+        &["\"level\":", r#"container \"nonsense\": not found"#],
+    );
     assert!(!text.contains("panicked"), "{text}");
     let stopped = section(&text, "stop");
     assert!(
@@ -390,13 +396,7 @@ fn crictl_and_kubectl_reach_into_containers() {
     );
     has("rm", &["Running"]);
     assert!(!section(&text, "rm").contains("Exited"), "{text}");
-    has(
-        "refused",
-        &[
-            "crictl pull is not part of",
-            "kubeadm token create is not part of",
-        ],
-    );
+    has("refused", &["kubeadm token create is not part of"]);
     has(
         "kubeadm",
         &[

@@ -88,6 +88,7 @@ impl Handle {
             slots: Vec::new(),
             sandboxes: Vec::new(),
             containers: Vec::new(),
+            sandbox_attempt: 0,
             sandbox_failures: 0,
             sandbox_retry_at: None,
             next_sync: Instant::now(),
@@ -166,6 +167,8 @@ struct Worker {
     /// What the runtime has of this Pod, newest first.
     sandboxes: Vec<v1::PodSandbox>,
     containers: Vec<v1::Container>,
+    /// The number of the next sandbox.
+    sandbox_attempt: u32,
     sandbox_failures: u32,
     sandbox_retry_at: Option<Instant>,
     next_sync: Instant,

@@ -65,15 +65,15 @@ fn flags_of_the_control_plane_tune_or_are_refused_by_name() {
         add kube-apiserver --audit-log-maxage=30
         until_ok 'kubectl get --raw /readyz'
         for name in kube-controller-manager kube-scheduler kube-apiserver; do
-          until_ok "[ $(state $name) = CONTAINER_RUNNING ]"
+          until_ok "[ \$(state $name) = CONTAINER_RUNNING ]"
         done
         echo "== tuned"; pgrep -af 'maxage=30|threshold=10|api-qps=20' | wc -l
         add kube-apiserver --oidc-issuer-url=https://a
-        until_ok '[ "$(state kube-apiserver)" = CONTAINER_EXITED ]'
-        echo "== refused"; crictl logs "$(newest kube-apiserver)"
+        until_ok 'crash_log kube-apiserver | grep "flag --oidc"'
+        echo "== refused"; crash_log kube-apiserver
         sed -i 's/--oidc-issuer-url/--oidc-issuer/' kube-apiserver.yaml
-        until_ok 'crictl logs "$(newest kube-apiserver)" 2>&1 | grep "unknown flag"'
-        echo "== unknown"; crictl logs "$(newest kube-apiserver)"
+        until_ok 'crash_log kube-apiserver | grep "unknown flag"'
+        echo "== unknown"; crash_log kube-apiserver
         "#,
     );
     assert_eq!(section(&text, "tuned"), "3\n", "{text}");
@@ -100,7 +100,7 @@ fn what_kubeadm_leaves_on_the_disk_is_there() {
         echo "== client"; cat /var/lib/kubelet/pki/kubelet-client-current.pem
         echo "== runtime"; crictl inspect "$(newest etcd)" | grep runtimeType
         echo "== service"; service kubelet stop; service kubelet status | grep Active:; service kubelet start
-        service kubelet status | grep Active:; service kubelet; service --status-all | grep -o 'kubelet.service *loaded active'
+        service kubelet status | grep Active:; service kubelet; service --status-all | grep -o 'kubelet.service *loaded active' | tr -s ' '
         echo "== folders"
         echo deb | tee /etc/apt/sources.list.d/kubernetes.list
         echo overlay | tee /etc/modules-load.d/k8s.conf
@@ -167,8 +167,8 @@ fn auditing_works_once_the_manifest_mounts_its_files() {
         policy=/etc/kubernetes/audit.yaml logs=/var/log/kubernetes/audit
         printf 'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules:\n- level: Metadata\n  verbs: [create]\n' > $policy
         sed -i "s|^    - kube-apiserver\$|&\n    - --audit-policy-file=$policy\n    - --audit-log-path=$logs/audit.log|" kube-apiserver.yaml
-        until_ok 'crictl logs "$(newest kube-apiserver)" 2>&1 | grep "command failed"'
-        echo "== unmounted"; crictl logs "$(newest kube-apiserver)"
+        until_ok 'crash_log kube-apiserver | grep "command failed"'
+        echo "== unmounted"; crash_log kube-apiserver
         sed -i -e "s|^    volumeMounts:|&\n    - {name: policy, mountPath: $policy, readOnly: true}\n    - {name: logs, mountPath: $logs/}|" \
           -e "s|^  volumes:|&\n  - {name: policy, hostPath: {path: $policy, type: File}}\n  - {name: logs, hostPath: {path: $logs/, type: DirectoryOrCreate}}|" kube-apiserver.yaml
         until_ok 'kubectl create namespace seen'

@@ -54,6 +54,9 @@ impl Worker {
                 .ip;
         }
         self.state.sandbox = ready;
+        if let Some(newest) = self.sandboxes.first().and_then(|one| one.metadata.as_ref()) {
+            self.sandbox_attempt = newest.attempt + 1;
+        }
         for index in 0..self.slots.len() {
             self.observe_container(index).await?;
             self.observe_probes(index);

@@ -118,11 +118,7 @@ impl Worker {
                 "handler",
             );
         }
-        let previous = self
-            .sandboxes
-            .first()
-            .and_then(|sandbox| sandbox.metadata.as_ref());
-        if previous.is_some() {
+        if self.sandbox_attempt > 0 {
             self.record(
                 None,
                 "Normal",
@@ -133,7 +129,7 @@ impl Worker {
         let config = Some(spec::sandbox::config(
             &context.config,
             &self.pod,
-            previous.map_or(0, |one| one.attempt + 1),
+            self.sandbox_attempt,
         ));
         let created = context
             .runtime
