@@ -75,7 +75,7 @@ fn a_node_whose_kubelet_stops_is_left_and_taken_back() {
             until_ok 'kubectl get events | grep "NodeNotReady *pod/slow"'
             echo "== events"; kubectl get events -A | grep NotReady
             # One goes elsewhere; its Pod waits for its kubelet to be gone. The others stay.
-            until_ok 'where quick | grep node02'
+            until_ok 'kubectl get pods -l app=quick -o wide | grep "Running.*node02"'
             until_ok 'kubectl get pods -l app=quick --no-headers | grep Terminating'
             until_ok 'kubectl get ds agent --no-headers | grep "agent *1 *1 *1 *1 *1 "'
             echo "== quick"; kubectl get pods -l app=quick -o wide --no-headers
@@ -255,6 +255,7 @@ fn daemons_run_on_every_node_that_they_fit() {
             agents 1 selected
             kubectl label node node01 disk=ssd >/dev/null
             agents 2 labelled
+            until_ok '[ $(kubectl get pods -l app=agent -o name | wc -l) = 2 ]'
             # Left alone, the Pods stay and are taken over.
             kubectl get pods -l app=agent -o name | sort > /root/before
             kubectl delete ds agent --cascade=orphan >/dev/null

@@ -128,8 +128,8 @@ fn a_run_begins_again_when_asked_to() {
     }
     assert_eq!(refused.stdout, "");
     let mut resume = home.kubedrill(["start", LAB, "--resume"]);
-    let ended = run(&mut resume, "ls /opt").expect(1);
-    assert!(ended.stdout.starts_with("mine\n"), "{ended:?}");
+    let ended = run(&mut resume, "ls /opt/mine").expect(1);
+    assert!(ended.stdout.starts_with("/opt/mine\n"), "{ended:?}");
     let mut again = home.kubedrill(["start", LAB, "--again"]);
     let ended = run(&mut again, "test -e /opt/mine && echo still there").expect(1);
     assert!(!ended.stdout.contains("still there"), "{ended:?}");

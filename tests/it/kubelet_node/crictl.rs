@@ -127,10 +127,7 @@ const CRICTL: [(&str, &[&str]); 44] = [
             "left 1",
         ],
     ),
-    (
-        "crictl inspect; echo \"left $?\"",
-        &["ID cannot be empty", "left 1"],
-    ),
+    ("crictl inspect | grep logPath | wc -l", &["4"]),
     (
         "crictl inspectp @pod",
         &[
@@ -144,23 +141,18 @@ const CRICTL: [(&str, &[&str]); 44] = [
         &[
             "ID: @pod\nName: etcd-controlplane\nUID: ",
             "Status: SANDBOX_READY\n",
-            "IP Addresses: 192.168.",
+            // The runtime knows no address for a Pod on the host network.
+            "IP Addresses: \n",
         ],
     ),
     (
         "crictl inspectp nothing; echo \"left $?\"",
-        &["find sandbox: not found: \"nothing\"", "left 1"],
+        &["find sandbox \"nothing\": not found", "left 1"],
     ),
     ("crictl logs --tail 2 @etcd 2>&1 | wc -l", &["2"]),
     ("crictl logs --tail=0 @etcd 2>&1 | wc -l", &["0"]),
     ("crictl logs -t --tail 1 @etcd", &["Z {\"level\":"]),
-    (
-        "crictl logs --since 1h @etcd; echo \"left $?\"",
-        &[
-            "crictl logs --since is not part of kubedrill; use --tail",
-            "left 1",
-        ],
-    ),
+    ("crictl logs --since 1h @etcd", &["{\"level\":"]),
     (
         "crictl rm @etcd; echo \"left $?\"",
         &[
@@ -168,24 +160,18 @@ const CRICTL: [(&str, &[&str]); 44] = [
             "left 1",
         ],
     ),
+    // The CRI wants stopping to be idempotent.
     (
         "crictl stop nothing; echo \"left $?\"",
-        &["find container \"nothing\": not found", "left 1"],
+        &["nothing\nleft 0"],
     ),
-    // What there is not is refused by name, with what to do instead.
     (
         "crictl inspecti etcd; echo \"left $?\"",
-        &[
-            "crictl inspecti is not part of kubedrill: use crictl images -o json",
-            "left 1",
-        ],
+        &["no such image \"etcd\" present", "left 1"],
     ),
     (
         "crictl pull nginx; echo \"left $?\"",
-        &[
-            "crictl pull is not part of kubedrill: there is no registry",
-            "left 1",
-        ],
+        &["Image is up to date for sha256:", "left 0"],
     ),
     (
         "crictl frobnicate; echo \"left $?\"",
@@ -214,8 +200,10 @@ fn crictl_answers_every_way_of_asking() {
     let text = on_control_plane(&script);
     let ids = section(&text, "ids");
     let (etcd, pod) = ids.trim().split_once(' ').expect("two ids");
+    let mut failures = String::new();
     for (number, (typed, expected)) in CRICTL.iter().enumerate() {
-        let printed = section(&text, &format!("{number}."));
+        // Errors are log lines, in which quotes are escaped.
+        let printed = section(&text, &format!("{number}.")).replace("\\\"", "\"");
         for expected in *expected {
             let expected = expected.replace("@etcd", etcd).replace("@pod", pod);
             // A count is the whole answer.
@@ -223,7 +211,10 @@ fn crictl_answers_every_way_of_asking() {
                 true => printed.trim() == expected,
                 false => printed.contains(&expected),
             };
-            assert!(held, "{typed}: no {expected:?} in\n{printed}");
+            if !held {
+                failures += &format!("{typed}: no {expected:?} in\n{printed}");
+            }
         }
     }
+    assert!(failures.is_empty(), "{failures}");
 }

@@ -132,10 +132,10 @@ impl Worker {
         self.record(Some(index), "Normal", "Created", "Container created");
 
         let (container, slot) = (&mut self.state.containers[index], &mut self.slots[index]);
-        let restart_delay = if attempt == 0 {
-            Duration::ZERO
-        } else {
+        let restart_delay = if container.ran_in(sandbox) || container.must_restart {
             backoff::next(slot.restart_delay)
+        } else {
+            Duration::ZERO
         };
         *slot = super::Slot {
             restart_delay,
