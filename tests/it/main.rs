@@ -26,6 +26,7 @@ mod etcd_process;
 mod etcd_proxy;
 mod etcd_start;
 mod etcdctl_side_by_side;
+mod image_applets;
 mod kube_flags;
 mod kubectl_side_by_side;
 mod kubelet_node;
