@@ -99,7 +99,7 @@ get /302
 get /401
 get /444
 get /503
-get /alias/ | grep '^<'
+get /alias/
 brief /alias/b%20c.bin
 brief /spa/route
 brief '/named?a'

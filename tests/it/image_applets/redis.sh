@@ -16,7 +16,7 @@ session 'mset b 1 c 2' 'mset b' 'mget b none c' 'exists a none' 'del b c none' d
 session 'ttl a' 'ttl none' 'setex t 1000 v' 'persist t' 'persist t' 'expire t -1' 'get t'
 session 'rpush l b c' 'lpush l a z' 'lrange l 1 -1' 'lpop l' 'rpop l' 'llen l' 'get l' 'type l' 'lpop none' 'type none'
 session 'hset h a 1 b 2' 'hset h a 3 c 4' 'hget h a' 'hdel h b x' 'hgetall h' 'hset h a'
-session 'config get maxmemory' 'config get maxmemory-policy' 'config set maxmemory 1m' 'config get maxmemory' 'config get dir'
+session 'config get maxmemory' 'config get maxmemory-policy' 'config set maxmemory 100m' 'config get maxmemory' 'config get dir'
 session 'config set maxmemory x' 'auth a'
 cli lrange l 0 -1; cli get none; cli get l; cli dbsize
 raw 'PING\r\nget a\r\nQUIT\r\n'

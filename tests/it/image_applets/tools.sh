@@ -2,6 +2,7 @@ website
 nginx_conf "server {
   listen $IP:$PORT1;
   root www;
+  autoindex on;
   location /echo { return 200 '\$request, \$http_host, \$http_user_agent, \$content_type, \$content_length'; }
   location /moved { return 302 /a.txt; }
   location /loop { return 302 /loop; }
@@ -18,6 +19,7 @@ wget $IP:$PORT1 && cat index.html
 wget $IP:$PORT1
 wget -P www/empty http://$IP:$PORT1/moved && cat www/empty/moved
 wget -qO both $IP:$PORT1 $IP:$PORT1/a.txt && cat both
+wget -qO- $IP:$PORT1/dir/sub/
 wget -S --spider $IP:$PORT1
 wget -SO- $IP:$PORT1/missing
 wget $IP:$PORT1/echo -q -O -

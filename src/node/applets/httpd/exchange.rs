@@ -278,11 +278,19 @@ impl Exchange<'_> {
     }
 
     fn absolute(&self, url: &str) -> String {
-        match self.request.headers.get("Host") {
-            host if url.starts_with('/') && !host.is_empty() => {
-                format!("{}://{host}{url}", self.request.scheme())
-            }
-            _ => url.into(),
+        let (host, port) = (self.request.headers.get("Host"), self.request.local.port());
+        if !url.starts_with('/') || host.is_empty() {
+            return url.into();
+        }
+        // A virtual host without a name falls back to the port of its address.
+        let is_unnamed = self
+            .host
+            .0
+            .get(1)
+            .is_some_and(|own| own.all("servername").is_empty());
+        match is_unnamed && !host.contains(':') && !matches!(port, 80 | 443) {
+            true => format!("{}://{host}:{port}{url}", self.request.scheme()),
+            false => format!("{}://{host}{url}", self.request.scheme()),
         }
     }
 

@@ -102,8 +102,6 @@ impl Config {
             }
             config.check_certificates()?;
         }
-        main.child("events")
-            .ok_or("no \"events\" section in configuration")?;
         Ok(config)
     }
 
@@ -200,6 +198,8 @@ impl Config {
     /// read-only root or as another user.
     pub fn open_files(&mut self) -> Result<(), String> {
         let main = self.main.clone();
+        main.child("events")
+            .ok_or("no \"events\" section in configuration")?;
         for http in main.all("http") {
             for kind in ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"] {
                 let default = format!("/var/cache/nginx/{}_temp", kind.trim_end_matches("_body"));

@@ -153,11 +153,10 @@ impl Exchange<'_> {
                 web::escape_path(name)
             );
         }
-        Ok(Step::Send(Response::text(
-            200,
-            "text/html",
-            page + "</pre><hr></body>\r\n</html>\r\n",
-        )))
+        page += "</pre><hr></body>\r\n</html>\r\n";
+        let mut response = Response::text(200, "text/html", page);
+        response.headers.remove("Content-Length");
+        Ok(Step::Send(response))
     }
 
     fn proxy(&mut self, text: &str) -> Step {

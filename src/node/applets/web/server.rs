@@ -241,9 +241,19 @@ fn send(request: &Request, mut response: Response, to: &mut dyn Write) -> io::Re
         return Ok(false);
     }
     let has_body = request.method != "HEAD" && !matches!(response.status, 204 | 304);
-    let is_framed = !has_body || !headers.get("Content-Length").is_empty();
-    if !(is_framed && request.keeps_alive()) && headers.get("Connection") != "close" {
-        headers.remove("Connection");
+    let is_chunked =
+        has_body && headers.get("Content-Length").is_empty() && request.version == "HTTP/1.1";
+    if is_chunked {
+        let at = headers
+            .0
+            .iter()
+            .take_while(|(name, _)| name != "Connection")
+            .count();
+        headers
+            .0
+            .insert(at, ("Transfer-Encoding".into(), "chunked".into()));
+    }
+    if !request.keeps_alive() && headers.get("Connection").is_empty() {
         headers.add("Connection", "close");
     }
     let sent = headers
@@ -252,7 +262,9 @@ fn send(request: &Request, mut response: Response, to: &mut dyn Write) -> io::Re
             to,
         )
         .and_then(|()| {
-            if has_body {
+            if is_chunked {
+                copy_chunked(&mut response.body, to)
+            } else if has_body {
                 io::copy(&mut response.body, to)
             } else {
                 Ok(0)
@@ -261,4 +273,18 @@ fn send(request: &Request, mut response: Response, to: &mut dyn Write) -> io::Re
     (response.on_sent)(*sent.as_ref().unwrap_or(&0));
     sent.and_then(|_| to.flush())?;
     Ok(headers.get("Connection") != "close")
+}
+
+/// Returns the size including the framing, which is what nginx logs.
+fn copy_chunked(from: &mut dyn Read, to: &mut dyn Write) -> io::Result<u64> {
+    let (mut buffer, mut total) = ([0; 8192], 0);
+    loop {
+        let size = from.read(&mut buffer)?;
+        let chunk = [format!("{size:x}\r\n").as_bytes(), &buffer[..size], b"\r\n"].concat();
+        to.write_all(&chunk)?;
+        total += chunk.len() as u64;
+        if size == 0 {
+            return Ok(total);
+        }
+    }
 }
