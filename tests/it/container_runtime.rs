@@ -4,4 +4,5 @@ mod built_referees;
 mod containers;
 mod lifecycle;
 mod node;
+mod recipes;
 mod streams;

@@ -24,7 +24,10 @@ pub fn reference(program: &str) -> PathBuf {
         "this test needs Google's {program}: run .ci/build-referees once, then set \
          KUBEDRILL_REFERENCE=built"
     );
-    find(program, ".ci/build-referees")
+    match program.starts_with("debian/") {
+        true => find(program, ".ci/image-referees"),
+        false => find(program, ".ci/build-referees"),
+    }
 }
 
 /// Like [`crate::recorded`]; `ask` is only called if [`is_live`].

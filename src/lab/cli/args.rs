@@ -60,7 +60,7 @@ pub enum Verb {
     Schema(Schema),
     /// Create a small working lab to start from
     New(New),
-    /// Manage container images (labs don't use them yet)
+    /// Manage real container images, which labs prefer to the built-in ones
     #[command(subcommand)]
     Image(Image),
     /// Check whether this machine can run labs

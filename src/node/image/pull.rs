@@ -73,7 +73,8 @@ impl Store {
     }
 
     fn copy_from(&self, shared: &Store, reference: &Reference) -> Result<Option<Image>> {
-        let _lease = shared.lease()?;
+        // No lock: any node could hold it, and stall the pulls of other labs. A concurrent removal
+        // only fails this pull.
         let (entries, name) = (shared.entries()?, reference.to_string());
         let Some(entry) = entries.iter().find(|entry| entry.name == name) else {
             return Ok(None);

@@ -104,8 +104,12 @@ impl Store {
 
     /// Runs anything that writes, and cleans up after it.
     pub(crate) fn change<T>(&self, work: impl FnOnce() -> Result<T>) -> Result<T> {
-        for dir in [self.dir.join(BLOBS), self.ingest()] {
-            fs::create_dir_all(&dir).map_err(at("mkdir", &dir))?;
+        for dir in ["", "blobs", BLOBS, "ingest"].map(|name| self.dir.join(name)) {
+            if !dir.exists() {
+                fs::create_dir_all(&dir).map_err(at("mkdir", &dir))?;
+                // Nodes must be able to read it, whatever the umask.
+                crate::layer::chmod(&dir, 0o755)?;
+            }
         }
         let result = self.lease().and_then(|_lease| work());
         // If the store is busy, a later change does it.

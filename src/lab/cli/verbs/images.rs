@@ -8,8 +8,6 @@ use image::{ErrorKind, Image, Sources, Store};
 use crate::error::{Error, status};
 use crate::{args, page::Page, stage};
 
-const NOT_USED_YET: &str = "Note: labs don't use these images yet.";
-
 pub fn run(command: args::Image) -> Result<u8, Error> {
     let store = Store::new(stage::home()?.join("images"));
     match command {
@@ -20,7 +18,6 @@ pub fn run(command: args::Image) -> Result<u8, Error> {
             for image in store.load(&file, name.as_deref()).map_err(failure)? {
                 report("Loaded", &image);
             }
-            eprintln!("{NOT_USED_YET}");
         }
         args::Image::List { built_in: false } => list(&store.list().map_err(failure)?),
         args::Image::List { built_in: true } => {
@@ -31,7 +28,6 @@ pub fn run(command: args::Image) -> Result<u8, Error> {
                     println!("{}", page.hang("    ", "    ", limitation));
                 }
             }
-            eprintln!("{NOT_USED_YET}");
         }
         args::Image::Rm { names } => remove(&store, &names)?,
     }
@@ -59,7 +55,6 @@ fn pull(store: &Store, names: &[String], user: Option<String>) -> Result<(), Err
         eprintln!("Pulling {name}...");
         report("Pulled", &store.pull(name, &sources).map_err(failure)?);
     }
-    eprintln!("{NOT_USED_YET}");
     Ok(())
 }
 

@@ -104,6 +104,7 @@ fn the_users_images_come_before_recipes() {
         .with_index(oci::architecture())
         .load(&user, "nginx")
         .unwrap();
+    let _hostile = crate::store::lock(&user.dir, nix::fcntl::FlockArg::LockExclusive).unwrap();
     let sources = Sources {
         shared: Some(user),
         recipes: true,
