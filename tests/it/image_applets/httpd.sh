@@ -97,6 +97,6 @@ host=an.other brief /down
 https a
 https a --tls-max 1.2
 apache -k stop; wait $!
-sort access
+sort -k6 access
 grep -E 'AH01630|AH01276|AH00957|AH00491' errors
 END
