@@ -48,4 +48,5 @@ mod one_file;
 mod poor_hosts;
 mod sandbox_fabric;
 mod seed_commands;
+mod streams;
 mod support;

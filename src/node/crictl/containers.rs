@@ -168,8 +168,9 @@ pub fn inspect(cx: &Cx) -> Result {
 fn to_json(container: &v1::ContainerStatus) -> Value {
     let mut status = json::value(container);
     for mount in status["mounts"].as_array_mut().into_iter().flatten() {
-        mount["gidMappings"] = json!([]);
-        mount["uidMappings"] = json!([]);
+        for key in ["gidMappings", "mountOptions", "uidMappings"] {
+            mount[key] = json!([]);
+        }
     }
     if let Some(linux) = status.pointer_mut("/resources/linux") {
         linux["hugepageLimits"] = json!([]);
