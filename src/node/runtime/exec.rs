@@ -125,12 +125,14 @@ pub async fn sync(runtime: &Runtime, request: ExecSyncRequest) -> Result<ExecSyn
         seconds @ 1.. => Duration::from_secs(seconds as u64),
         _ => Duration::MAX,
     };
-    timeout(limit, collect).await.map_err(|_| {
-        let limit = go::duration(limit);
-        Status::deadline_exceeded(format!(
-            "failed to {WHAT}: timeout {limit} exceeded: context deadline exceeded"
-        ))
-    })?
+    if let Ok(response) = timeout(limit, collect).await {
+        return response;
+    }
+    process.child.kill().await.failed_to(WHAT)?;
+    let limit = go::duration(limit);
+    Err(Status::deadline_exceeded(format!(
+        "failed to {WHAT}: timeout {limit} exceeded: context deadline exceeded"
+    )))
 }
 
 /// Runs a command with a client's streams, and returns its exit code.

@@ -26,7 +26,8 @@ fn run(script: &str) -> String {
 #[test]
 #[ignore = "needs critest, and a range of user IDs"]
 fn critest_fails_only_where_the_book_says() {
-    let output = run(&std::env::var("SCRIPT").unwrap_or("critest -ginkgo.no-color".into()));
+    let output = run("critest -ginkgo.no-color");
+    assert!(output.contains("106 Passed"));
     let failed: Vec<_> = output
         .lines()
         .filter(|line| line.contains("[FAIL] "))
@@ -35,4 +36,13 @@ fn critest_fails_only_where_the_book_says() {
         matches!(failed[..], [one] if one.contains("public image with digest")),
         "{failed:#?}"
     );
+}
+
+#[test]
+#[ignore = "needs critest"]
+fn streaming_tests_pass_over_websocket() {
+    let output = run(
+        "critest -ginkgo.no-color -ginkgo.focus Streaming -websocket-{exec,attach,portforward}",
+    );
+    assert!(output.contains("5 Passed | 0 Failed"));
 }

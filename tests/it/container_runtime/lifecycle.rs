@@ -98,10 +98,15 @@ fn containers_outlive_the_daemon() {
             assert_eq!(cri.exec(&stays, "cat /file"), "kept\n");
         }
 
+        let cri = Cri::connect();
+        assert_eq!(
+            cri.exit(&cri.run(&pod, container("next", "true"))),
+            "Completed 0"
+        );
+
         // Without its shim a container dies, and new ones start without the launcher.
         let shims = "grep -lsx containerd-shim /proc/[0-9]*/comm | cut -d/ -f3";
         bash(&format!("kill -9 $({shims})"));
-        let cri = Cri::connect();
         assert_eq!(cri.exit(&stays), "Error 137");
         eventually("", &|| {
             bash("grep -hs '(containerd-shim) [^Z]' /proc/[0-9]*/stat || true")

@@ -17,7 +17,7 @@ nobody:x:65534:65534::/:/bin/sh
 """
 GROUP = "root:x:0:\nnogroup:x:65534:\ngroup-defined-in-image:x:50000:default-user\n"
 NGINX = "daemon off; events {} http { access_log off; server { listen %d; root /www; } }"
-blobs = {}
+blobs = {"": b"{}"}  # The answer to /v2/.
 
 
 def blob(kind, data):
@@ -89,15 +89,19 @@ def manifest(name, tag):
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         name, _, key = self.path.split("?")[0].split("/")[-3:]
-        if not key.startswith("sha256:"):
+        if key and not key.startswith("sha256:"):
             key = manifest(name.removeprefix("test-image-"), key)
         if key not in blobs:
             return self.send_error(404)
         self.send_response(200)
         self.send_header("Content-Type", OCI + "manifest.v1+json")
         self.send_header("Content-Length", len(blobs[key]))
+        self.send_header("Docker-Content-Digest", key)
         self.end_headers()
-        self.wfile.write(blobs[key])
+        if self.command == "GET":
+            self.wfile.write(blobs[key])
+
+    do_HEAD = do_GET
 
 
 http.server.ThreadingHTTPServer(("127.0.0.1", 5000), Handler).serve_forever()
