@@ -18,7 +18,8 @@ const LABS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/labs.rs"));
 fn applet(name: &OsStr) -> Option<Applet> {
     Some(match name.to_str()? {
         "apt" | "apt-cache" | "apt-get" => depot::run_apt,
-        "crictl" => kubelet::run_crictl,
+        "containerd" => runtime::run,
+        "crictl" => crictl::run,
         "curl" => depot::run_curl,
         "etcd" => |args| in_etcd_line(etcd, args),
         "etcdctl" => |args| in_etcd_line(etcd_ctl::run_etcdctl, args),
@@ -29,6 +30,7 @@ fn applet(name: &OsStr) -> Option<Applet> {
         "kubeadm" => kubelet::run_kubeadm,
         "kubectl" => kubectl::run,
         "kubelet" => kubelet::run_kubelet,
+        "ptp" => network::run_ptp,
         "service" => sandbox::run_service,
         "systemctl" => sandbox::run_systemctl,
         "journalctl" => sandbox::run_journalctl,
@@ -46,6 +48,7 @@ fn applet(name: &OsStr) -> Option<Applet> {
         "sandbox-fabric" | "sandbox-init" | "sandbox-enter" | "sandbox-container" => {
             sandbox::run_internal
         }
+        "busybox" => applets::run,
         "grade-inside" => cli::run_grader,
         _ => return None,
     })
@@ -98,6 +101,11 @@ fn main() -> ExitCode {
         if called.to_str().is_some_and(cli::is_word) {
             args[0] = called;
             return cli::run_word(args);
+        }
+        // The images' programs run only through links: `kubedrill pause` must not hang.
+        if called.to_str().is_some_and(applets::exists) {
+            args[0] = called;
+            return applets::run(args);
         }
         if let Some(run) = applet(&called) {
             args[0] = called;

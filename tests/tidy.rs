@@ -65,6 +65,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         ],
     ),
     ("kube/api", &["base/go"]),
+    ("kube/streaming", &["base/go", "base/net"]),
     ("kube/component", &["base/go", "base/net", "kube/api"]),
     (
         "kube/client",
@@ -88,6 +89,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "kube/api",
             "kube/client",
             "kube/component",
+            "kube/streaming",
         ],
     ),
     (
@@ -98,19 +100,50 @@ const ARROWS: &[(&str, &[&str])] = &[
             "kube/api",
             "kube/client",
             "kube/component",
+            "kube/streaming",
         ],
     ),
+    (
+        "node/image",
+        &["base/go", "base/etcd_line", "base/net", "kube/api"],
+    ),
+    ("node/applets", &["base/go", "base/net"]),
     ("node/depot", &["base/etcd_line"]),
     ("node/sandbox", &[]),
     (
         "node/kubelet",
         &[
             "base/go",
-            "base/etcd_line",
             "base/net",
             "kube/api",
             "kube/client",
             "kube/component",
+            "kube/streaming",
+            "node/cri",
+            "node/sandbox",
+        ],
+    ),
+    ("node/cri", &["base/go", "base/net"]),
+    (
+        "node/crictl",
+        &[
+            "base/go",
+            "kube/api",
+            "kube/component",
+            "kube/streaming",
+            "node/cri",
+        ],
+    ),
+    ("node/network", &["node/sandbox"]),
+    (
+        "node/runtime",
+        &[
+            "base/go",
+            "base/net",
+            "kube/streaming",
+            "node/cri",
+            "node/crictl",
+            "node/image",
             "node/sandbox",
         ],
     ),
@@ -140,7 +173,16 @@ const ARROWS: &[(&str, &[&str])] = &[
             "node/sandbox",
         ],
     ),
-    ("lab/cli", &["lab/format", "lab/grade", "node/sandbox"]),
+    (
+        "lab/cli",
+        &[
+            "base/go",
+            "lab/format",
+            "lab/grade",
+            "node/image",
+            "node/sandbox",
+        ],
+    ),
 ];
 
 /// What may lie at the top, beside dotfiles.
@@ -172,7 +214,6 @@ const MAY_BE_LONG: &[(&str, usize)] = &[
     ("src/etcd/server/server/bootstrap.rs", 900),
     ("src/kube/api/apply.rs", 800),
     ("src/kube/kubectl/client.rs", 800),
-    ("src/node/kubelet/worker.rs", 800),
     ("src/node/sandbox/init/mod.rs", 800),
 ];
 
@@ -196,6 +237,11 @@ struct Ban {
 }
 
 const BANS: &[Ban] = &[
+    Ban {
+        crates: &["node/kubelet"],
+        words: &["ContainerSpec", "Launcher"],
+        why: "the kubelet reaches containers only through the CRI",
+    },
     Ban {
         crates: &[
             "kube/apiserver",
@@ -234,6 +280,10 @@ const BANS: &[Ban] = &[
             "kube/scheduler",
             "lab/grade",
             "node/kubelet",
+            "kube/streaming",
+            "node/cri",
+            "node/crictl",
+            "node/runtime",
         ],
         words: &[
             "unknown flag:",
@@ -260,6 +310,10 @@ const BANS: &[Ban] = &[
             "kube/scheduler",
             "lab/grade",
             "node/kubelet",
+            "kube/streaming",
+            "node/cri",
+            "node/crictl",
+            "node/runtime",
         ],
         words: &[
             "hyper::client",
@@ -333,6 +387,10 @@ const BANS: &[Ban] = &[
             "kube/client",
             "etcd/wal",
             "etcd/wire",
+            "kube/streaming",
+            "node/cri",
+            "node/crictl",
+            "node/runtime",
         ],
         words: &[
             "nix::sched",

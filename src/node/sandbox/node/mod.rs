@@ -23,7 +23,9 @@ use crate::spec::{NodeSpec, Subnet};
 use crate::sys;
 
 pub(crate) use files::{applet_target, put};
-pub(crate) use mounts::{bind, ensure_dir, ensure_target, open_path, path_of, remount_bind};
+pub(crate) use mounts::{
+    bind, ensure_dir, ensure_target, open_path, overlay_with, path_of, remount_bind,
+};
 
 /// Everything needed to build a node.
 pub(crate) struct Plan<'a> {
@@ -179,6 +181,11 @@ fn enter_own_namespaces(plan: &Plan<'_>, channel: &OwnedFd) -> Result<()> {
     netlink
         .add_default_route("eth0", plan.subnet.gateway())
         .context("give the node its default route")?;
+    for (subnet, gateway) in &plan.node.routes {
+        netlink
+            .add_route("eth0", subnet.host(0), subnet.prefix, Some(*gateway))
+            .context("add a route on the node")?;
+    }
     // Mount over the sysfs that shows the fabric's interfaces. On failure, that one stays.
     let _ = mounts::mount_sys();
     // Lets `ping` work for every user; an older kernel may refuse it.
