@@ -345,14 +345,12 @@ fn jobs_run_on_a_kubelet_and_deleted_pods_never_get_stuck() {
             podReplacementPolicy: Failed, template: {spec: {restartPolicy: Never,
             containers: [{name: $1, $2}], $3}}}}" | sed '1i ---' | kubectl create -f - >/dev/null
         }
-        job real "$(grep -m1 image: etcd.yaml), command: [etcdctl, version]" 'automountServiceAccountToken: false'
-        job simulated 'image: busybox'
+        job real "$(grep -m1 image: etcd.yaml), command: [etcdctl, version]"
+        job failing 'image: busybox, command: [sh, -c, "exit 3"]'
         job unpulled 'image: nginx:no-such-tag'
         job unscheduled 'image: busybox' 'nodeSelector: {disk: none}'
         until_ok 'kubectl get pods | grep "^unpulled.*ImagePull"'
         until_ok 'kubectl get pods | grep ^unscheduled'
-        until_ok 'kubectl get pods | grep "^simulated.*Running"'
-        until_ok 'crictl stop --timeout 5 $(crictl ps -q --name simulated)'
         kubectl delete pods -l 'job-name in (unpulled,unscheduled)' --wait=false >/dev/null
         until_ok '[ $(kubectl get jobs | grep -cwE "Complete|Failed") = 4 ]'
         echo "== jobs"; kubectl get jobs --no-headers | tr -s ' '
@@ -364,7 +362,7 @@ fn jobs_run_on_a_kubelet_and_deleted_pods_never_get_stuck() {
         "jobs",
         &[
             "real Complete 1/1",
-            "simulated Complete 1/1",
+            "failing Failed 0/1",
             "unpulled Failed 0/1",
             "unscheduled Failed 0/1",
             "etcdctl version:",

@@ -1,4 +1,4 @@
-//! Image references: their syntax, and which images our nodes can really run.
+//! Image references: their syntax, and which images belong to the control plane.
 //!
 //! Reference: `distribution/reference` as Kubernetes 1.32 uses it.
 
@@ -17,9 +17,9 @@ pub fn repository(image: &str) -> &str {
     last.split([':', '@']).next().unwrap_or(last)
 }
 
-/// Whether commands of this image run for real; others are simulated.
+/// Whether this is the image of etcd or a control plane component.
 #[must_use]
-pub fn runs(image: &str) -> bool {
+pub fn is_control_plane(image: &str) -> bool {
     PROGRAMS.contains(&repository(image))
 }
 
@@ -161,7 +161,7 @@ mod tests {
 
     #[test]
     fn programs_of_the_control_plane_run() {
-        assert!(runs("registry.k8s.io/etcd:3.5.16-0"));
-        assert!(!runs("quay.io/me/etcd-backup:1"));
+        assert!(is_control_plane("registry.k8s.io/etcd:3.5.16-0"));
+        assert!(!is_control_plane("quay.io/me/etcd-backup:1"));
     }
 }

@@ -1,6 +1,6 @@
 //! Which images and tags exist, as far as that can be known without a registry.
 
-use kube_api::image::{repository, runs};
+use kube_api::image::{is_control_plane, repository};
 use kube_api::version::{REGISTRY, Version};
 
 use crate::error::Error;
@@ -61,8 +61,8 @@ pub fn exists(image: &str) -> bool {
     if image.contains('@') {
         return true;
     }
-    if name.starts_with("kube-") && (is_upstream || runs(image)) {
-        let is_component = runs(image) || name == "kube-proxy";
+    if name.starts_with("kube-") && (is_upstream || is_control_plane(image)) {
+        let is_component = is_control_plane(image) || name == "kube-proxy";
         return is_upstream && is_component && kubernetes_version(image).is_some();
     }
     let is_plausible = tag.split('-').all(|part| {

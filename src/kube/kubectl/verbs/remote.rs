@@ -100,8 +100,5 @@ pub async fn stream(
 
 /// Fetches `TYPE/NAME`, or the Pod `NAME`.
 pub async fn fetch(cx: &Cx, arg: &str) -> Outcome<crate::source::Item> {
-    let (kind, name) = arg.split_once('/').unwrap_or(("pods", arg));
-    let res = crate::mapping::by_name(cx, kind).await?;
-    let path = res.path(&cx.namespace()?, name);
-    Ok(crate::source::fetched(&res, cx.client()?.get(&path).await?))
+    crate::source::fetch(cx, &resources::PODS, arg).await
 }

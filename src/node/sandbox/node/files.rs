@@ -106,9 +106,14 @@ pub(super) fn write_all(plan: &Plan<'_>, first_boot: bool) -> Result<()> {
         for unit in &node.units {
             crate::init::enable_at_first_boot(unit)?;
         }
-        // Only on the first boot, so that a reboot doesn't bring back deleted programs.
+    }
+    // Only once, so that a reboot doesn't bring back deleted programs. But where the upper layer
+    // of `/usr` is a tmpfs, a reboot loses the links, and the marker with them.
+    let marker = "/usr/local/lib/.linked";
+    if first_boot || !Path::new(marker).exists() {
         link_applets(&node.applets)?;
         link_applets(&lacking())?;
+        put(&File::new(marker, ""))?;
     }
     if !fs::symlink_metadata("/etc/mtab").is_ok_and(|mtab| mtab.is_symlink()) {
         let _ = fs::remove_file("/etc/mtab");
