@@ -53,12 +53,12 @@ pub fn home(home: &Path) -> PathBuf {
 
 /// The session of the exam `pack`, which need not exist.
 pub fn room(at: &Path, pack: &str) -> Session {
-    Session::at(&home(at), pack)
+    Session::at(&home(at), pack).with_images_of(&Session::at(at, pack))
 }
 
 /// The session of a lab of the exam.
 pub fn lab_session(room: &Session, lab: &str) -> Session {
-    Session::at(room.dir(), lab)
+    Session::at(room.dir(), lab).with_images_of(room)
 }
 
 /// The path of the report of the last finished attempt at `pack`.
@@ -224,4 +224,15 @@ pub fn clear(room: &Session) -> Result<(), Error> {
 pub fn remove(room: &Session) -> Result<(), Error> {
     clear(room)?;
     stage::remove(room)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn labs_of_an_exam_use_the_users_images() {
+        let lab = lab_session(&room(Path::new("/state"), "pack"), "lab");
+        assert_eq!(lab.images_dir(), Path::new("/state/images"));
+    }
 }

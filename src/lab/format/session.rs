@@ -122,6 +122,7 @@ fn io_error(what: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Error 
 pub struct Session {
     pub name: String,
     dir: PathBuf,
+    images: PathBuf,
 }
 
 /// Held by the process that runs the session, and released when it exits.
@@ -159,7 +160,15 @@ impl Session {
         Self {
             name: name.to_owned(),
             dir: home.join("sessions").join(name),
+            images: home.join("images"),
         }
+    }
+
+    /// Uses the image store of `other`, for sessions that are nested below the user's home.
+    #[must_use]
+    pub fn with_images_of(self, other: &Self) -> Self {
+        let images = other.images_dir();
+        Self { images, ..self }
     }
 
     /// All sessions below `home`, by name.
@@ -208,10 +217,7 @@ impl Session {
 
     /// The user's image store, which all sessions share.
     pub fn images_dir(&self) -> PathBuf {
-        self.dir
-            .parent()
-            .unwrap_or(&self.dir)
-            .with_file_name("images")
+        self.images.clone()
     }
 
     /// The nodes' file systems.

@@ -1,6 +1,9 @@
 //! The container runtime and the Pod network of Kubernetes nodes.
 
 use std::net::Ipv4Addr;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
+use std::{fs, io};
 
 use sandbox::{File, HostBind, NodeSpec, Subnet};
 
@@ -15,10 +18,19 @@ fn pod_subnet(node: Ipv4Addr) -> Subnet {
     }
 }
 
+/// Creates an empty image store that nodes can read, whatever the umask.
+fn create_store(dir: &Path) -> io::Result<()> {
+    if dir.is_dir() {
+        return Ok(());
+    }
+    fs::create_dir_all(dir)?;
+    fs::set_permissions(dir, fs::Permissions::from_mode(0o755))
+}
+
 /// Gives each node containerd, the user's images, a CNI plugin and routes to the others' Pods.
 pub fn install(nodes: &mut [NodeSpec], session: &Session) -> Result<(), Error> {
     let images = session.images_dir();
-    std::fs::create_dir_all(&images).map_err(|source| Error::Write {
+    create_store(&images).map_err(|source| Error::Write {
         path: images.clone(),
         source,
     })?;
