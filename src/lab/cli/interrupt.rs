@@ -144,6 +144,7 @@ pub fn clean_up(args: &[OsString]) -> Option<u8> {
     if env::var_os(PARENT).is_some() {
         // The home directory was created for this run. Remove only empty directories.
         let made = env::var_os("KUBEDRILL_HOME").map_or_else(|| home.to_owned(), PathBuf::from);
+        let _ = fs::remove_dir(made.join("images"));
         let dirs = session.dir().ancestors().skip(1);
         for dir in dirs.take_while(|dir| dir.starts_with(&made)) {
             let _ = fs::remove_dir(dir);
