@@ -256,13 +256,14 @@ impl Controller {
             }
         }
         if let Some(error) = failure {
-            let before = object::condition(set, "ReplicaFailure");
-            let time = before.map_or_else(
-                || kube_api::time::rfc3339(now()),
-                |c| text(c, "lastTransitionTime").to_string(),
-            );
-            status["conditions"] = json!([{"type": "ReplicaFailure", "status": "True", "reason": "FailedCreate",
-                "message": error.to_string(), "lastTransitionTime": time}]);
+            // Keep the first message. Each error names another Pod, and writing it would trigger
+            // the next sync without a back-off.
+            let before = object::condition(set, "ReplicaFailure").cloned();
+            let condition = before.unwrap_or_else(|| {
+                json!({"type": "ReplicaFailure", "status": "True", "reason": "FailedCreate",
+                    "message": error.to_string(), "lastTransitionTime": kube_api::time::rfc3339(now())})
+            });
+            status["conditions"] = json!([condition]);
         }
         if *at(set, "status") == status {
             return Ok(());

@@ -30,6 +30,12 @@ fn controllers_count_quotas_and_fill_token_secrets() {
         "get rs -o json",
         "exceeded quota: q, requested: pods=1, used: pods=2, limited: pods=2",
     );
+    // Retries don't rewrite the status.
+    let failure = || run(cluster, "get rs -o jsonpath={.items[0].status.conditions}");
+    cluster.until("a stable condition", |_| {
+        let first = failure();
+        first.contains("exceeded quota") && (0..20).all(|_| failure() == first)
+    });
     run(cluster, "delete pod first");
     expect(cluster, "get deploy web", "2/2");
     run(cluster, "delete deploy web");
