@@ -339,12 +339,14 @@ impl Hall {
             print!("\n{}", asked.opening());
         }
         let wishes = Wishes::exam(clock);
-        let mut child = self.shell(&stage)?;
+        let mut shell = None;
         let result = serving(&stage, &wishes, || {
             let Some(clock) = &wishes.clock else {
                 return Err(Error::Failed("the exam has no clock".into()));
             };
-            let left = wait(&mut child, clock)?;
+            // Only now does the socket exist, which a script may use at once.
+            let child = shell.insert(self.shell(&stage)?);
+            let left = wait(child, clock)?;
             if left == Left::Time {
                 eprintln!("\r\nTime is up.\r");
             }
@@ -354,7 +356,7 @@ impl Hall {
             child.wait().map_err(trouble)?;
             Ok((left, report))
         });
-        if result.is_err() {
+        if let (Err(_), Some(child)) = (&result, &mut shell) {
             let _ = stage.fabric.stop();
             let _ = child.wait();
         }
