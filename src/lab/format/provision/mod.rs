@@ -46,7 +46,7 @@ const RUNTIME: &str = "unix:///var/run/containerd/containerd.sock";
 const MANIFESTS: &str = "/etc/kubernetes/manifests";
 
 /// The commands that kubedrill provides on every node.
-const APPLETS: [&str; 27] = [
+const APPLETS: &[&str] = &[
     "service",
     "systemctl",
     "journalctl",
@@ -214,7 +214,7 @@ fn host_file(path: &str) -> String {
 /// A machine with only the commands that every node has.
 fn plain_node(session: &Session, engine: &Engine, name: &str, address: Ipv4Addr) -> NodeSpec {
     let mut node = NodeSpec::new(name, address);
-    node.applets = APPLETS.map(str::to_owned).to_vec();
+    node.applets = APPLETS.iter().map(ToString::to_string).collect();
     node.binaries = engine
         .binaries
         .iter()
