@@ -30,6 +30,7 @@ fn applet(name: &OsStr) -> Option<Applet> {
         "kubeadm" => kubelet::run_kubeadm,
         "kubectl" => kubectl::run,
         "kubelet" => kubelet::run_kubelet,
+        "nft" => network::run_nft,
         "ptp" => network::run_ptp,
         "service" => sandbox::run_service,
         "systemctl" => sandbox::run_systemctl,

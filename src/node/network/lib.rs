@@ -3,6 +3,10 @@
 #![forbid(unsafe_code)]
 
 mod ipam;
+mod netfilter;
+pub mod nft;
+
+pub use nft::command::run as run_nft;
 
 use std::{env, ffi::OsString, process::ExitCode};
 

@@ -29,7 +29,8 @@ impl Messages {
         // Only the delimiters of a batch look at the resource ID.
         let resource = libc::NFNL_SUBSYS_NFTABLES as u8;
         self.0.extend_from_slice(&[0, 0, 0, 0, k0, k1, f0, f1]);
-        self.0.extend_from_slice(&[0, 0, 0, 0, 0, 0, 0, 0, family, 0, 0, resource]);
+        self.0
+            .extend_from_slice(&[0, 0, 0, 0, 0, 0, 0, 0, family, 0, 0, resource]);
         fill(self);
         let length = (self.0.len() - start) as u32;
         self.0[start..start + 4].copy_from_slice(&length.to_ne_bytes());
@@ -60,7 +61,8 @@ impl Messages {
         let ([l0, l1], [k0, k1]) = ((length as u16 + 4).to_ne_bytes(), kind.to_ne_bytes());
         self.0.extend_from_slice(&[l0, l1, k0, k1]);
         self.0.extend_from_slice(value);
-        self.0.extend_from_slice(&[0; 4][..length.next_multiple_of(4) - value.len()]);
+        self.0
+            .extend_from_slice(&[0; 4][..length.next_multiple_of(4) - value.len()]);
     }
 }
 
@@ -76,12 +78,18 @@ impl<'a> Attribute<'a> {
             let length = usize::from(u16::from_ne_bytes([l0, l1]));
             let value = Attribute(self.0.get(4..length)?);
             self.0 = self.0.get(length.next_multiple_of(4)..).unwrap_or_default();
-            Some((u16::from_ne_bytes([k0, k1]) & libc::NLA_TYPE_MASK as u16, value))
+            Some((
+                u16::from_ne_bytes([k0, k1]) & libc::NLA_TYPE_MASK as u16,
+                value,
+            ))
         })
     }
 
     pub fn at(self, kind: u16) -> Self {
-        self.children().find(|child| child.0 == kind).unwrap_or_default().1
+        self.children()
+            .find(|child| child.0 == kind)
+            .unwrap_or_default()
+            .1
     }
 
     pub fn exists(self) -> bool {
@@ -97,7 +105,9 @@ impl<'a> Attribute<'a> {
     }
 
     pub fn long(self) -> u64 {
-        self.0.iter().fold(0, |number, byte| number << 8 | u64::from(*byte))
+        self.0
+            .iter()
+            .fold(0, |number, byte| number << 8 | u64::from(*byte))
     }
 }
 
@@ -119,7 +129,12 @@ pub struct Socket(OwnedFd);
 impl Socket {
     pub fn open() -> io::Result<Self> {
         let (flags, protocol) = (SockFlag::SOCK_CLOEXEC, SockProtocol::NetlinkNetFilter);
-        Ok(Socket(socket::socket(AddressFamily::Netlink, SockType::Raw, flags, protocol)?))
+        Ok(Socket(socket::socket(
+            AddressFamily::Netlink,
+            SockType::Raw,
+            flags,
+            protocol,
+        )?))
     }
 
     /// Resizes the send buffer and returns how many bytes then fit in a transaction. In a user
@@ -140,7 +155,12 @@ impl Socket {
     }
 
     /// Lists objects. Family 0 stands for all, and `filter` adds the request's attributes.
-    pub fn dump(&self, kind: u16, family: u8, filter: &dyn Fn(&mut Messages)) -> io::Result<Vec<Object>> {
+    pub fn dump(
+        &self,
+        kind: u16,
+        family: u8,
+        filter: &dyn Fn(&mut Messages),
+    ) -> io::Result<Vec<Object>> {
         let mut request = Messages::default();
         request.message(kind, libc::NLM_F_DUMP, family, filter);
         self.request(&request)
@@ -165,7 +185,9 @@ impl Socket {
 }
 
 fn parse(mut datagram: &[u8], objects: &mut Vec<Object>) -> io::Result<()> {
-    while let Some(&[l0, l1, l2, l3, k0, k1, .., b0, b1, b2, b3]) = datagram.first_chunk::<{ HEADER_BYTES + 4 }>() {
+    while let Some(&[l0, l1, l2, l3, k0, k1, .., b0, b1, b2, b3]) =
+        datagram.first_chunk::<{ HEADER_BYTES + 4 }>()
+    {
         if let libc::NLMSG_ERROR | libc::NLMSG_DONE = u16::from_ne_bytes([k0, k1]).into() {
             return match i32::from_ne_bytes([b0, b1, b2, b3]) {
                 0.. => Ok(()),
@@ -173,9 +195,16 @@ fn parse(mut datagram: &[u8], objects: &mut Vec<Object>) -> io::Result<()> {
             };
         }
         let length = u32::from_ne_bytes([l0, l1, l2, l3]) as usize;
-        let attributes = datagram.get(HEADER_BYTES + 4..length).ok_or(Errno::EBADMSG)?;
-        objects.push(Object { family: b0, attributes: attributes.to_vec() });
-        datagram = datagram.get(length.next_multiple_of(4)..).unwrap_or_default();
+        let attributes = datagram
+            .get(HEADER_BYTES + 4..length)
+            .ok_or(Errno::EBADMSG)?;
+        objects.push(Object {
+            family: b0,
+            attributes: attributes.to_vec(),
+        });
+        datagram = datagram
+            .get(length.next_multiple_of(4)..)
+            .unwrap_or_default();
     }
     Ok(())
 }

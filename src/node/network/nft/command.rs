@@ -1,6 +1,6 @@
 //! The `nft` command, for inspecting and removing rules. It can't add any.
 
-use std::{ffi::OsString, io, ops::Range, process::ExitCode};
+use std::{ffi::OsString, io, process::ExitCode};
 
 use nix::errno::Errno;
 
@@ -37,7 +37,9 @@ pub fn run(args: Vec<OsString>) -> ExitCode {
 
 /// Runs a command line, given without the program's name.
 pub fn output(line: &str) -> Result<String, String> {
-    let (options, words): (Vec<_>, Vec<_>) = line.split_whitespace().partition(|word| word.starts_with('-'));
+    let (options, words): (Vec<_>, Vec<_>) = line
+        .split_whitespace()
+        .partition(|word| word.starts_with('-'));
     let mut selection = Selection::default();
     for option in options {
         match option {
@@ -51,10 +53,18 @@ pub fn output(line: &str) -> Result<String, String> {
     if words.is_empty() {
         return Err("nft: no command specified".into());
     }
-    let command = Command::parse(&words).ok_or_else(|| format!("nft: `{}` is not supported\n{USAGE}", words.join(" ")))?;
-    let socket = Socket::open().map_err(|error| format!("Unable to initialize Netlink socket: {}", describe(&error)))?;
+    let command = Command::parse(&words)
+        .ok_or_else(|| format!("nft: `{}` is not supported\n{USAGE}", words.join(" ")))?;
+    let socket = Socket::open()
+        .map_err(|error| format!("Unable to initialize Netlink socket: {}", describe(&error)))?;
     // A listing takes many requests, and kube-proxy may change the rules in between.
-    let generation = || socket.dump(message::GET_GENERATION, 0, &|_| {}).ok()?.first().map(|reply| reply.at(GENERATION).number());
+    let generation = || {
+        socket
+            .dump(message::GET_GENERATION, 0, &|_| {})
+            .ok()?
+            .first()
+            .map(|reply| reply.at(GENERATION).number())
+    };
     loop {
         let before = generation();
         let result = command.run(&socket, &selection);
@@ -81,7 +91,10 @@ struct Command<'a> {
 impl<'a> Command<'a> {
     fn parse(words: &'a [&'a str]) -> Option<Self> {
         let (&[verb, kind], rest) = words.split_first_chunk()?;
-        let (family, names) = match FAMILIES.iter().find(|family| rest.first() == Some(&family.0)) {
+        let (family, names) = match FAMILIES
+            .iter()
+            .find(|family| rest.first() == Some(&family.0))
+        {
             Some(family) => (family.1, &rest[1..]),
             None if rest.is_empty() => (0, rest),
             None => (IPV4, rest),
@@ -93,28 +106,40 @@ impl<'a> Command<'a> {
             _ => return None,
         };
         let fits = names.len() == name_count && names.iter().all(|name| name.len() < 256);
-        fits.then_some(Command { words, verb, kind, family, names })
+        fits.then_some(Command {
+            words,
+            verb,
+            kind,
+            family,
+            names,
+        })
     }
 
     fn run(&self, socket: &Socket, options: &Selection<'_>) -> Result<String, String> {
         let tables = socket.dump(message::GET_TABLE, self.family, &|_| {});
         let mut tables = tables.map_err(|error| match error.kind() {
             io::ErrorKind::PermissionDenied => "Operation not permitted (you must be root)".into(),
-            _ => format!("netlink: Error: cache initialization failed: {}", describe(&error)),
+            _ => format!(
+                "netlink: Error: cache initialization failed: {}",
+                describe(&error)
+            ),
         })?;
         let end = self.words.len();
         if let Some(name) = self.names.first() {
             tables.retain(|table| table.at(TABLE).text() == *name);
             if tables.is_empty() {
                 let index = end - self.names.len();
-                return Err(self.error(&Errno::ENOENT.into(), index..index + 1));
+                return Err(self.error(&Errno::ENOENT.into(), index));
             }
         }
         let result = match self.verb {
-            "list" => tables.iter().map(|table| self.list(socket, table, options)).collect(),
+            "list" => tables
+                .iter()
+                .map(|table| self.list(socket, table, options))
+                .collect(),
             _ => self.remove(socket).map(|()| String::new()),
         };
-        result.map_err(|error| self.error(&error, end - 1..end))
+        result.map_err(|error| self.error(&error, end - 1))
     }
 
     fn list(&self, socket: &Socket, table: &Object, options: &Selection<'_>) -> io::Result<String> {
@@ -124,7 +149,15 @@ impl<'a> Command<'a> {
             kind => kind.trim_end_matches('s'),
         };
         let name = self.names.get(1).unwrap_or(&"");
-        print::table(socket, table, &Selection { kind, name, ..*options })
+        print::table(
+            socket,
+            table,
+            &Selection {
+                kind,
+                name,
+                ..*options
+            },
+        )
     }
 
     fn remove(&self, socket: &Socket) -> io::Result<()> {
@@ -144,11 +177,19 @@ impl<'a> Command<'a> {
         socket.transaction(&request.0)
     }
 
-    /// Formats an error, with some of the command's words underlined.
-    fn error(&self, error: &io::Error, culprits: Range<usize>) -> String {
-        let context = if self.verb == "list" { "" } else { "Could not process rule: " };
-        let width = self.words[..culprits.end].join(" ").len();
-        let carets = "^".repeat(self.words[culprits].join(" ").len());
-        format!("Error: {context}{}\n{}\n{carets:>width$}", describe(error), self.words.join(" "))
+    /// Formats an error, with one of the command's words underlined.
+    fn error(&self, error: &io::Error, culprit: usize) -> String {
+        let context = if self.verb == "list" {
+            ""
+        } else {
+            "Could not process rule: "
+        };
+        let width = self.words[..=culprit].join(" ").len();
+        let carets = "^".repeat(self.words[culprit].len());
+        format!(
+            "Error: {context}{}\n{}\n{carets:>width$}",
+            describe(error),
+            self.words.join(" ")
+        )
     }
 }

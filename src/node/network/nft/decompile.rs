@@ -9,7 +9,12 @@ use crate::netfilter::Attribute;
 /// For each set's name: how rules show it, and the length of its keys in bytes.
 pub type Sets = BTreeMap<String, (String, u32)>;
 
-const STATES: [(u32, &str); 4] = [(1, "invalid"), (ct::ESTABLISHED, "established"), (ct::RELATED, "related"), (ct::NEW, "new")];
+const STATES: [(u32, &str); 4] = [
+    (1, "invalid"),
+    (ct::ESTABLISHED, "established"),
+    (ct::RELATED, "related"),
+    (ct::NEW, "new"),
+];
 
 /// What a register holds.
 #[derive(Clone, Default)]
@@ -34,10 +39,14 @@ pub fn statements(expressions: Attribute<'_>, sets: &Sets) -> Vec<String> {
         let name = item.at(expression::NAME).text();
         let operands = item.at(expression::DATA);
         if let Some((to, operand)) = decompiler.load(&name, operands, sets) {
-            decompiler.registers.insert(register(operands.at(to)), operand);
+            decompiler
+                .registers
+                .insert(register(operands.at(to)), operand);
         } else {
             let statement = decompiler.statement(&name, operands, sets);
-            decompiler.statements.push(statement.unwrap_or(format!("[{name}]")));
+            decompiler
+                .statements
+                .push(statement.unwrap_or(format!("[{name}]")));
         }
     }
     decompiler.statements
@@ -57,7 +66,12 @@ impl<'a> Decompiler<'a> {
     }
 
     /// The key that is looked up in a set, and the set's text.
-    fn key(&self, from: Attribute<'_>, set: Attribute<'_>, sets: &Sets) -> Option<(String, String)> {
+    fn key(
+        &self,
+        from: Attribute<'_>,
+        set: Attribute<'_>,
+        sets: &Sets,
+    ) -> Option<(String, String)> {
         let (first, (set, length)) = (register(from), sets.get(&set.text())?);
         let parts = self.registers.range(first..first + length.div_ceil(4));
         let parts: Vec<_> = parts.map(|(_, part)| part.text.as_str()).collect();
@@ -92,7 +106,8 @@ impl<'a> Decompiler<'a> {
                 (numgen::TO, "")
             }
             "lookup" => {
-                let (key, map) = self.key(operands.at(lookup::FROM), operands.at(lookup::SET), sets)?;
+                let (key, map) =
+                    self.key(operands.at(lookup::FROM), operands.at(lookup::SET), sets)?;
                 operand.text = format!("{key} map {map}");
                 (lookup::TO, "")
             }
@@ -114,7 +129,11 @@ impl<'a> Decompiler<'a> {
     fn statement(&mut self, name: &str, operands: Attribute<'_>, sets: &Sets) -> Option<String> {
         let at = |attribute| operands.at(attribute);
         Some(match name {
-            "cmp" => self.comparison(self.read(at(cmp::FROM))?, at(cmp::OPERATOR).number(), at(cmp::DATA).at(data::VALUE).0)?,
+            "cmp" => self.comparison(
+                self.read(at(cmp::FROM))?,
+                at(cmp::OPERATOR).number(),
+                at(cmp::DATA).at(data::VALUE).0,
+            )?,
             "lookup" => match self.key(at(lookup::FROM), at(lookup::SET), sets)? {
                 (key, map) if at(lookup::TO).exists() => format!("{key} vmap {map}"),
                 (key, set) if at(lookup::FLAGS).number() != 0 => format!("{key} != {set}"),
@@ -130,14 +149,21 @@ impl<'a> Decompiler<'a> {
                 let operator = if mask == !0 { '^' } else { '|' };
                 format!("meta mark set {} {operator} {bits:#010x}", operand.text)
             }
-            "nat" if at(nat::TYPE).number() == nat::DESTINATION => match self.read(at(nat::ADDRESS))? {
-                map if map.constant.is_empty() => format!("dnat ip to {}", map.text),
-                address => {
-                    let port = value(datatype::PORT, self.read(at(nat::PORT))?.constant);
-                    format!("dnat to {}:{port}", value(datatype::ADDRESS, address.constant))
+            "nat" if at(nat::TYPE).number() == nat::DESTINATION => {
+                match self.read(at(nat::ADDRESS))? {
+                    map if map.constant.is_empty() => format!("dnat ip to {}", map.text),
+                    address => {
+                        let port = value(datatype::PORT, self.read(at(nat::PORT))?.constant);
+                        format!(
+                            "dnat to {}:{port}",
+                            value(datatype::ADDRESS, address.constant)
+                        )
+                    }
                 }
-            },
-            "masq" if at(masq::FLAGS).number() == masq::FULLY_RANDOM => "masquerade fully-random".into(),
+            }
+            "masq" if at(masq::FLAGS).number() == masq::FULLY_RANDOM => {
+                "masquerade fully-random".into()
+            }
             "reject" => "reject".into(),
             "immediate" => verdict(at(immediate::DATA)),
             _ => return None,
@@ -148,20 +174,26 @@ impl<'a> Decompiler<'a> {
         let symbol = ["", "!= ", "< ", "<= ", "> ", ">= "].get(operator as usize)?;
         let (mut text, mask) = (left.text, left.bitwise.map(|bitwise| bitwise.0));
         let right = match (text.as_str(), mask) {
-            ("ct state", Some(bits)) => return Some(format!("{text} {}", flag_names(bits, &STATES))),
+            ("ct state", Some(bits)) => {
+                return Some(format!("{text} {}", flag_names(bits, &STATES)));
+            }
             ("ct status", Some(ct::DNAT)) => return Some(format!("{text} dnat")),
             ("meta mark", Some(bits)) => {
                 text += &format!(" & {bits:#010x}");
                 format!("{:#010x}", native(right))
             }
             ("ip saddr" | "ip daddr", None) => value(datatype::ADDRESS, right),
-            ("ip saddr" | "ip daddr", Some(mask)) => format!("{}/{}", value(datatype::ADDRESS, right), mask.count_ones()),
+            ("ip saddr" | "ip daddr", Some(mask)) => {
+                format!("{}/{}", value(datatype::ADDRESS, right), mask.count_ones())
+            }
             ("meta l4proto", None) => value(datatype::PROTOCOL, right),
             ("iifname" | "oifname", None) => match std::ffi::CStr::from_bytes_until_nul(right) {
                 Ok(name) => format!("{name:?}"),
                 Err(_) => format!("\"{}*\"", String::from_utf8_lossy(right)),
             },
-            ("fib saddr type" | "fib daddr type", None) if native(right) == fib::LOCAL => "local".into(),
+            ("fib saddr type" | "fib daddr type", None) if native(right) == fib::LOCAL => {
+                "local".into()
+            }
             ("th dport", None) => return Some(self.port(symbol, &value(datatype::PORT, right))),
             _ => return None,
         };
@@ -170,11 +202,18 @@ impl<'a> Decompiler<'a> {
 
     /// Merges a port with an earlier lower bound (`80-90`) or protocol (`tcp dport`).
     fn port(&mut self, symbol: &str, port: &str) -> String {
-        if let Some(first) = self.statements.pop_if(|last| symbol == "<= " && last.contains("dport >= ")) {
+        if let Some(first) = self
+            .statements
+            .pop_if(|last| symbol == "<= " && last.contains("dport >= "))
+        {
             return format!("{}-{port}", first.replace(">= ", ""));
         }
         const PROTOCOL: &str = "meta l4proto ";
-        let header = match self.statements.iter().position(|text| text.starts_with(PROTOCOL)) {
+        let header = match self
+            .statements
+            .iter()
+            .position(|text| text.starts_with(PROTOCOL))
+        {
             Some(index) => self.statements.remove(index).split_off(PROTOCOL.len()),
             None => "th".into(),
         };
@@ -209,14 +248,20 @@ pub fn type_name(code: u32) -> String {
 
 pub fn value(code: u32, bytes: &[u8]) -> String {
     match (split_type(code), bytes) {
-        ((others @ 1.., last), [start @ .., _, _, _, _]) => format!("{} . {}", value(others, start), value(last, &bytes[start.len()..])),
+        ((others @ 1.., last), [start @ .., _, _, _, _]) => format!(
+            "{} . {}",
+            value(others, start),
+            value(last, &bytes[start.len()..])
+        ),
         ((_, datatype::ADDRESS), &[a, b, c, d]) => Ipv4Addr::new(a, b, c, d).to_string(),
         ((_, datatype::PORT), &[high, low, ..]) => u16::from_be_bytes([high, low]).to_string(),
         ((_, datatype::PROTOCOL), [6, ..]) => "tcp".into(),
         ((_, datatype::PROTOCOL), [17, ..]) => "udp".into(),
         ((_, datatype::PROTOCOL), [132, ..]) => "sctp".into(),
         ((_, datatype::INTEGER), _) => native(bytes).to_string(),
-        _ => bytes.iter().fold("0x".into(), |text, byte| format!("{text}{byte:02x}")),
+        _ => bytes
+            .iter()
+            .fold("0x".into(), |text, byte| format!("{text}{byte:02x}")),
     }
 }
 
@@ -233,5 +278,7 @@ pub fn verdict_name(code: Attribute<'_>) -> &'static str {
 
 pub fn verdict(data: Attribute<'_>) -> String {
     let [code, chain] = [verdict::CODE, verdict::CHAIN].map(|part| data.at(data::VERDICT).at(part));
-    format!("{} {}", verdict_name(code), chain.text()).trim_end().to_owned()
+    format!("{} {}", verdict_name(code), chain.text())
+        .trim_end()
+        .to_owned()
 }

@@ -28,7 +28,9 @@ impl Requests {
     }
 
     pub fn add_table(&mut self, text: &str) {
-        self.push(message::NEW_TABLE, NLM_F_CREATE, &|out| comment(out, table::USERDATA, userdata::COMMENT, text));
+        self.push(message::NEW_TABLE, NLM_F_CREATE, &|out| {
+            comment(out, table::USERDATA, userdata::COMMENT, text)
+        });
     }
 
     /// Deletes the table if it exists.
@@ -64,11 +66,14 @@ impl Requests {
     pub fn add_set(&mut self, new: &Set) {
         self.push_set(&new.name, &|out| {
             out.number(set::KEY_TYPE, type_of(new.key));
-            out.number(set::KEY_LENGTH, match new.key {
-                [Field::Protocol] => 1,
-                [Field::Port] => 2,
-                fields => 4 * fields.len() as u32,
-            });
+            out.number(
+                set::KEY_LENGTH,
+                match new.key {
+                    [Field::Protocol] => 1,
+                    [Field::Port] => 2,
+                    fields => 4 * fields.len() as u32,
+                },
+            );
             comment(out, set::USERDATA, userdata::SET_COMMENT, new.comment);
             match new.kind {
                 SetKind::Plain => {}
@@ -78,7 +83,10 @@ impl Requests {
                 }
                 SetKind::Dynamic { timeout_seconds } => {
                     out.number(set::FLAGS, set_flag::DYNAMIC | set_flag::TIMEOUT);
-                    out.bytes(set::TIMEOUT, &(u64::from(timeout_seconds) * 1000).to_be_bytes());
+                    out.bytes(
+                        set::TIMEOUT,
+                        &(u64::from(timeout_seconds) * 1000).to_be_bytes(),
+                    );
                 }
             }
         });
@@ -110,10 +118,18 @@ impl Requests {
     }
 
     pub fn delete_element(&mut self, set: &str, key: &[Value]) {
-        self.push_elements(message::DELETE_ELEMENTS, set, 1, &|out, _| value(out, element::KEY, &concatenate(key)));
+        self.push_elements(message::DELETE_ELEMENTS, set, 1, &|out, _| {
+            value(out, element::KEY, &concatenate(key))
+        });
     }
 
-    fn push_elements(&mut self, kind: u16, set: &str, count: usize, fill: &dyn Fn(&mut Messages, usize)) {
+    fn push_elements(
+        &mut self,
+        kind: u16,
+        set: &str,
+        count: usize,
+        fill: &dyn Fn(&mut Messages, usize),
+    ) {
         for start in (0..count).step_by(ELEMENTS_PER_MESSAGE) {
             self.push(kind, 0, &|out| {
                 out.text(elements::SET, set);
@@ -130,12 +146,17 @@ impl Requests {
         // Both statements that need a map end their rule.
         let map = match new.statements.last() {
             Some(Statement::RandomVerdict(verdicts)) => {
-                self.add_anonymous_map(datatype::VERDICT, verdicts.len(), &|out, index| verdict(out, element::DATA, &verdicts[index]))
+                self.add_anonymous_map(datatype::VERDICT, verdicts.len(), &|out, index| {
+                    verdict(out, element::DATA, &verdicts[index])
+                })
             }
             Some(Statement::Dnat(targets)) if targets.len() > 1 => {
                 let data_type = type_of(&[Field::Destination, Field::Port]);
                 self.add_anonymous_map(data_type, targets.len(), &|out, index| {
-                    let target = [Value::Address(*targets[index].ip()), Value::Port(targets[index].port())];
+                    let target = [
+                        Value::Address(*targets[index].ip()),
+                        Value::Port(targets[index].port()),
+                    ];
                     value(out, element::DATA, &concatenate(&target));
                 })
             }
@@ -153,18 +174,31 @@ impl Requests {
     }
 
     /// Adds a map with the keys `0..count`, and returns its name.
-    fn add_anonymous_map(&mut self, data_type: u32, count: usize, fill: &dyn Fn(&mut Messages, usize)) -> String {
+    fn add_anonymous_map(
+        &mut self,
+        data_type: u32,
+        count: usize,
+        fill: &dyn Fn(&mut Messages, usize),
+    ) -> String {
         let name = format!("__map{}", self.set_count);
         self.push_set(&name, &|out| {
-            out.number(set::FLAGS, set_flag::ANONYMOUS | set_flag::CONSTANT | set_flag::MAP);
+            out.number(
+                set::FLAGS,
+                set_flag::ANONYMOUS | set_flag::CONSTANT | set_flag::MAP,
+            );
             out.number(set::KEY_TYPE, datatype::INTEGER);
             out.number(set::KEY_LENGTH, 4);
             out.number(set::DATA_TYPE, data_type);
             // An address and a port. The kernel ignores the length for verdicts.
             out.number(set::DATA_LENGTH, 8);
-            out.nest(set::DESCRIPTION, &|out| out.number(set::DESCRIPTION_SIZE, count as u32));
+            out.nest(set::DESCRIPTION, &|out| {
+                out.number(set::DESCRIPTION_SIZE, count as u32)
+            });
             let [a, b, c, d] = userdata::HOST_ENDIAN.to_ne_bytes();
-            out.bytes(set::USERDATA, &[userdata::SET_KEY_BYTE_ORDER, 4, a, b, c, d]);
+            out.bytes(
+                set::USERDATA,
+                &[userdata::SET_KEY_BYTE_ORDER, 4, a, b, c, d],
+            );
         });
         self.push_elements(message::NEW_ELEMENTS, &name, count, &|out, index| {
             value(out, element::KEY, &(index as u32).to_ne_bytes());
@@ -204,7 +238,10 @@ fn concatenate(values: &[Value]) -> Vec<u8> {
 fn comment(out: &mut Messages, attribute: u16, tag: u8, text: &str) {
     if !text.is_empty() {
         let text = &text.as_bytes()[..text.len().min(MAX_COMMENT_BYTES)];
-        out.bytes(attribute, &[&[tag, text.len() as u8 + 1], text, &[0]].concat());
+        out.bytes(
+            attribute,
+            &[&[tag, text.len() as u8 + 1], text, &[0]].concat(),
+        );
     }
 }
 
@@ -238,27 +275,48 @@ impl Expressions<'_> {
     fn statement(&mut self, statement: &Statement, map: &str) -> &mut Self {
         match statement {
             Statement::InCidr(field, cidr) => self.load(&[*field]).compare_cidr(cmp::EQUAL, *cidr),
-            Statement::NotInCidr(field, cidr) => self.load(&[*field]).compare_cidr(cmp::NOT_EQUAL, *cidr),
+            Statement::NotInCidr(field, cidr) => {
+                self.load(&[*field]).compare_cidr(cmp::NOT_EQUAL, *cidr)
+            }
             Statement::IsLocal(field) => self.is_local(*field),
-            Statement::Protocol(protocol) => self.load(&[Field::Protocol]).compare(cmp::EQUAL, &[*protocol as u8]),
+            Statement::Protocol(protocol) => self
+                .load(&[Field::Protocol])
+                .compare(cmp::EQUAL, &[*protocol as u8]),
             Statement::Ports(first, last) => self.load(&[Field::Port]).between(*first, *last),
             Statement::InSet(fields, set) => self.load(fields).look_up(set, None),
+            Statement::InputInterface(prefix) => self.interface(meta::IIFNAME, prefix),
+            Statement::OutputInterface(prefix) => self.interface(meta::OIFNAME, prefix),
             Statement::New => self.load_conntrack(ct::STATE).has_bits(ct::NEW),
-            Statement::Established => self.load_conntrack(ct::STATE).has_bits(ct::ESTABLISHED | ct::RELATED),
+            Statement::Established => self
+                .load_conntrack(ct::STATE)
+                .has_bits(ct::ESTABLISHED | ct::RELATED),
             Statement::WasDnatted => self.load_conntrack(ct::STATUS).has_bits(ct::DNAT),
             Statement::HasMark(bits) => self.mark(meta::TO).has_bits(*bits),
             Statement::SetMark(bits) => self.mark(meta::TO).bitwise(!bits, *bits).mark(meta::FROM),
             Statement::ToggleMark(bits) => self.mark(meta::TO).bitwise(!0, *bits).mark(meta::FROM),
             Statement::Update(fields, set) => {
                 let numbers = [(dynset::OPERATION, dynset::UPDATE), (dynset::FROM, FIRST)];
-                self.load(fields).push_with("dynset", &numbers, &|out| out.text(dynset::SET, set))
+                self.load(fields)
+                    .push_with("dynset", &numbers, &|out| out.text(dynset::SET, set))
             }
-            Statement::VerdictMap(fields, set) => self.load(fields).look_up(set, Some(register::VERDICT)),
-            Statement::RandomVerdict(verdicts) => self.random(verdicts.len()).look_up(map, Some(register::VERDICT)),
+            Statement::VerdictMap(fields, set) => {
+                self.load(fields).look_up(set, Some(register::VERDICT))
+            }
+            Statement::RandomVerdict(verdicts) => self
+                .random(verdicts.len())
+                .look_up(map, Some(register::VERDICT)),
             Statement::Dnat(targets) => self.dnat(targets, map),
             Statement::Masquerade => self.push("masq", &[(masq::FLAGS, masq::FULLY_RANDOM)]),
-            Statement::Reject => self.push_with("reject", &[(reject::TYPE, reject::ICMP)], &|out| out.bytes(reject::CODE, &[reject::PORT_UNREACHABLE])),
-            Statement::Verdict(to) => self.push_with("immediate", &[(immediate::TO, register::VERDICT)], &|out| verdict(out, immediate::DATA, to)),
+            Statement::Reject => {
+                self.push_with("reject", &[(reject::TYPE, reject::ICMP)], &|out| {
+                    out.bytes(reject::CODE, &[reject::PORT_UNREACHABLE])
+                })
+            }
+            Statement::Verdict(to) => {
+                self.push_with("immediate", &[(immediate::TO, register::VERDICT)], &|out| {
+                    verdict(out, immediate::DATA, to)
+                })
+            }
         }
     }
 
@@ -266,7 +324,12 @@ impl Expressions<'_> {
         self.push_with(name, numbers, &|_| {})
     }
 
-    fn push_with(&mut self, name: &str, numbers: &[(u16, u32)], rest: &dyn Fn(&mut Messages)) -> &mut Self {
+    fn push_with(
+        &mut self,
+        name: &str,
+        numbers: &[(u16, u32)],
+        rest: &dyn Fn(&mut Messages),
+    ) -> &mut Self {
         self.0.nest(LIST_ITEM, &|out| {
             out.text(expression::NAME, name);
             out.nest(expression::DATA, &|out| {
@@ -302,7 +365,9 @@ impl Expressions<'_> {
     }
 
     fn load_constant(&mut self, bytes: &[u8], to: u32) -> &mut Self {
-        self.push_with("immediate", &[(immediate::TO, to)], &|out| value(out, immediate::DATA, bytes))
+        self.push_with("immediate", &[(immediate::TO, to)], &|out| {
+            value(out, immediate::DATA, bytes)
+        })
     }
 
     /// Copies the packet's mark to or from the register.
@@ -341,11 +406,17 @@ impl Expressions<'_> {
         if first == last {
             return self.compare(cmp::EQUAL, &first.to_be_bytes());
         }
-        self.compare(cmp::AT_LEAST, &first.to_be_bytes()).compare(cmp::AT_MOST, &last.to_be_bytes())
+        self.compare(cmp::AT_LEAST, &first.to_be_bytes())
+            .compare(cmp::AT_MOST, &last.to_be_bytes())
     }
 
     fn has_bits(&mut self, bits: u32) -> &mut Self {
         self.bitwise(bits, 0).compare(cmp::NOT_EQUAL, &[0; 4])
+    }
+
+    fn interface(&mut self, key: u32, prefix: &str) -> &mut Self {
+        self.push("meta", &[(meta::KEY, key), (meta::TO, FIRST)])
+            .compare(cmp::EQUAL, prefix.as_bytes())
     }
 
     fn is_local(&mut self, field: Field) -> &mut Self {
@@ -354,7 +425,8 @@ impl Expressions<'_> {
             Field::Source => SOURCE,
             _ => DESTINATION,
         };
-        self.push("fib", &[(TO, FIRST), (RESULT, ADDRESS_TYPE), (FLAGS, side)]).compare(cmp::EQUAL, &LOCAL.to_ne_bytes())
+        self.push("fib", &[(TO, FIRST), (RESULT, ADDRESS_TYPE), (FLAGS, side)])
+            .compare(cmp::EQUAL, &LOCAL.to_ne_bytes())
     }
 
     /// `to` is the register for a map's data.
@@ -370,10 +442,17 @@ impl Expressions<'_> {
     fn dnat(&mut self, targets: &[std::net::SocketAddrV4], map: &str) -> &mut Self {
         use nat::*;
         match targets {
-            [only] => self.load_constant(&only.ip().octets(), FIRST).load_constant(&only.port().to_be_bytes(), FIRST + 1),
+            [only] => self
+                .load_constant(&only.ip().octets(), FIRST)
+                .load_constant(&only.port().to_be_bytes(), FIRST + 1),
             _ => self.random(targets.len()).look_up(map, Some(FIRST)),
         };
-        let numbers = [(TYPE, DESTINATION), (FAMILY, IPV4.into()), (ADDRESS, FIRST), (PORT, FIRST + 1)];
+        let numbers = [
+            (TYPE, DESTINATION),
+            (FAMILY, IPV4.into()),
+            (ADDRESS, FIRST),
+            (PORT, FIRST + 1),
+        ];
         self.push("nat", &numbers)
     }
 }

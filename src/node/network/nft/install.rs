@@ -23,7 +23,12 @@ impl Installer {
         /// The usual `net.core.wmem_max`. Never asking for more makes all hosts behave alike.
         const SEND_BUFFER_BYTES: usize = 212_992;
         let socket = Socket::open()?;
-        Ok(Installer { transaction_bytes: socket.reserve(SEND_BUFFER_BYTES)?, socket, installed: None, set_count: 0 })
+        Ok(Installer {
+            transaction_bytes: socket.reserve(SEND_BUFFER_BYTES)?,
+            socket,
+            installed: None,
+            set_count: 0,
+        })
     }
 
     /// Sends the differences from the last table. On the first call, or if the kernel rejects them
@@ -51,11 +56,18 @@ impl Installer {
     }
 
     fn requests(&self, table: &'static str) -> Requests {
-        Requests { table, messages: Messages::default(), set_count: self.set_count }
+        Requests {
+            table,
+            messages: Messages::default(),
+            set_count: self.set_count,
+        }
     }
 
     fn send(&mut self, old: Option<&Table>, new: &Table) -> io::Result<()> {
-        let mut plan = Plan { requests: self.requests(new.name), step_ends: Vec::new() };
+        let mut plan = Plan {
+            requests: self.requests(new.name),
+            step_ends: Vec::new(),
+        };
         if old.is_none() {
             plan.requests.delete_table();
             plan.step(&|requests| requests.add_table(new.comment));
@@ -66,7 +78,8 @@ impl Installer {
         for (index, &end) in plan.step_ends.iter().enumerate() {
             let next = plan.step_ends.get(index + 1);
             if next.is_none_or(|next| next - start > self.transaction_bytes) {
-                self.socket.transaction(&plan.requests.messages.0[start..end])?;
+                self.socket
+                    .transaction(&plan.requests.messages.0[start..end])?;
                 start = end;
             }
         }
@@ -90,7 +103,11 @@ impl Plan {
     /// definition of a set or base chain differs, which can't be changed in place.
     fn change(&mut self, old: &Table, new: &Table) -> io::Result<()> {
         let mut old_sets: BTreeMap<_, _> = old.sets.iter().map(|set| (&set.name, set)).collect();
-        let mut old_chains: BTreeMap<_, _> = old.chains.iter().map(|chain| (&chain.name, chain)).collect();
+        let mut old_chains: BTreeMap<_, _> = old
+            .chains
+            .iter()
+            .map(|chain| (&chain.name, chain))
+            .collect();
         for set in &new.sets {
             match old_sets.get(&set.name) {
                 None => self.step(&|requests| requests.add_set(set)),

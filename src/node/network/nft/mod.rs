@@ -1,8 +1,11 @@
 //! nftables over netlink, for the `ip` family. Describe the whole [`Table`] that you want, and an
 //! [`Installer`] sends the kernel whatever has changed.
 
+pub(crate) mod command;
+mod decompile;
 mod encode;
 mod install;
+mod print;
 mod uapi;
 
 use std::{collections::BTreeMap, fmt, net::Ipv4Addr};
@@ -34,7 +37,9 @@ pub enum SetKind {
     Plain,
     VerdictMap,
     /// Filled by [`Statement::Update`].
-    Dynamic { timeout_seconds: u32 },
+    Dynamic {
+        timeout_seconds: u32,
+    },
 }
 
 #[derive(Default, PartialEq)]
@@ -46,7 +51,13 @@ pub struct Element {
 
 impl Set {
     pub fn new(name: &str, key: &'static [Field], kind: SetKind) -> Self {
-        Set { name: name.to_owned(), comment: "", key, kind, elements: BTreeMap::new() }
+        Set {
+            name: name.to_owned(),
+            comment: "",
+            key,
+            kind,
+            elements: BTreeMap::new(),
+        }
     }
 
     /// Adds a key to a plain set.
@@ -57,7 +68,8 @@ impl Set {
     /// Adds a key to a verdict map, or replaces its verdict.
     pub fn map(&mut self, key: &[Value], verdict: Verdict, comment: &str) {
         let (verdict, comment) = (Some(verdict), comment.to_owned());
-        self.elements.insert(key.to_vec(), Element { verdict, comment });
+        self.elements
+            .insert(key.to_vec(), Element { verdict, comment });
     }
 }
 
@@ -85,19 +97,38 @@ struct Rule {
 impl Chain {
     /// A regular chain. The kernel limits names to 255 bytes.
     pub fn new(name: &str) -> Self {
-        Chain { name: name.to_owned(), comment: "", base: None, rules: Vec::new() }
+        Chain {
+            name: name.to_owned(),
+            comment: "",
+            base: None,
+            rules: Vec::new(),
+        }
     }
 
     /// A base chain of type `filter` that accepts by default. Lower priorities run first.
     pub fn filter(name: &str, hook: Hook, priority: i32) -> Self {
-        let base = Some(Base { kind: "filter", hook, priority });
-        Chain { base, ..Chain::new(name) }
+        let base = Some(Base {
+            kind: "filter",
+            hook,
+            priority,
+        });
+        Chain {
+            base,
+            ..Chain::new(name)
+        }
     }
 
     /// A base chain of type `nat`.
     pub fn nat(name: &str, hook: Hook, priority: i32) -> Self {
-        let base = Some(Base { kind: "nat", hook, priority });
-        Chain { base, ..Chain::new(name) }
+        let base = Some(Base {
+            kind: "nat",
+            hook,
+            priority,
+        });
+        Chain {
+            base,
+            ..Chain::new(name)
+        }
     }
 
     /// Appends a rule, whose statements run until one doesn't match.
@@ -107,7 +138,10 @@ impl Chain {
 
     pub fn commented_rule(&mut self, statements: Vec<Statement>, comment: &str) {
         let comment = comment.to_owned();
-        self.rules.push(Rule { statements, comment });
+        self.rules.push(Rule {
+            statements,
+            comment,
+        });
     }
 }
 
@@ -185,6 +219,10 @@ pub enum Statement {
     NotInCidr(Field, Cidr),
     /// `fib saddr type local`. The field must be an address.
     IsLocal(Field),
+    /// `iifname "cali*"`. Holds the prefix, without the asterisk.
+    InputInterface(&'static str),
+    /// `oifname "cali*"`
+    OutputInterface(&'static str),
     /// `meta l4proto tcp`
     Protocol(Protocol),
     /// `th dport 80-90`, inclusive. Match the protocol first.
@@ -230,14 +268,20 @@ impl Cidr {
     pub fn parse(text: &str) -> Option<Self> {
         let (address, prefix) = text.split_once('/')?;
         let prefix = prefix.parse().ok().filter(|prefix| *prefix <= 32)?;
-        let mut cidr = Cidr { network: address.parse().ok()?, prefix };
+        let mut cidr = Cidr {
+            network: address.parse().ok()?,
+            prefix,
+        };
         cidr.network &= cidr.mask();
         Some(cidr)
     }
 
     /// The network that consists of one address.
     pub fn host(network: Ipv4Addr) -> Self {
-        Cidr { network, prefix: 32 }
+        Cidr {
+            network,
+            prefix: 32,
+        }
     }
 
     pub fn network(self) -> Ipv4Addr {

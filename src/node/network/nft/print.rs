@@ -2,10 +2,20 @@
 
 use std::{collections::BTreeMap, io};
 
-use super::{decompile::{self, flag_names, type_name, value, verdict, verdict_name}, uapi::*};
+use super::{
+    decompile::{self, flag_names, type_name, value, verdict, verdict_name},
+    uapi::*,
+};
 use crate::netfilter::{Attribute, Object, Socket};
 
-pub const FAMILIES: [(&str, u8); 6] = [("inet", 1), ("ip", 2), ("arp", 3), ("netdev", 5), ("bridge", 7), ("ip6", 10)];
+pub const FAMILIES: [(&str, u8); 6] = [
+    ("inet", 1),
+    ("ip", 2),
+    ("arp", 3),
+    ("netdev", 5),
+    ("bridge", 7),
+    ("ip6", 10),
+];
 const HOOKS: [&str; 5] = ["prerouting", "input", "forward", "output", "postrouting"];
 
 /// Which of a table's objects to print, and how.
@@ -65,7 +75,10 @@ pub fn table(socket: &Socket, table: &Object, selection: &Selection<'_>) -> io::
             let mut words = decompile::statements(rule.at(rule::EXPRESSIONS), &sets);
             words.extend(comment(rule.at(rule::USERDATA), userdata::COMMENT));
             let line = words.join(" ") + &selection.handle(rule.at(rule::HANDLE));
-            rules.entry(rule.at(rule::CHAIN).text()).or_default().push(line);
+            rules
+                .entry(rule.at(rule::CHAIN).text())
+                .or_default()
+                .push(line);
         }
     }
     for chain in dump(message::GET_CHAIN)? {
@@ -84,7 +97,11 @@ pub fn table(socket: &Socket, table: &Object, selection: &Selection<'_>) -> io::
     if !selection.kind.is_empty() {
         return Ok(format!("{} {{\n{}}}\n", heading(table), blocks.concat()));
     }
-    let mut head = format!("{} {{{}", heading(table), selection.handle(table.at(table::HANDLE)));
+    let mut head = format!(
+        "{} {{{}",
+        heading(table),
+        selection.handle(table.at(table::HANDLE))
+    );
     if let Some(comment) = comment(table.at(table::USERDATA), userdata::COMMENT) {
         head += &format!("\n\t{comment}");
     }
@@ -100,20 +117,33 @@ fn base_chain(chain: &Object) -> Option<String> {
     let attachment = Some(chain.at(chain::HOOK)).filter(|hook| hook.exists())?;
     let hook = *HOOKS.get(attachment.at(hook::NUMBER).number() as usize)?;
     let priority = attachment.at(hook::PRIORITY).number() as i32;
-    let mut names = vec![("raw", -300), ("mangle", -150), ("filter", 0), ("security", 50)];
+    let mut names = vec![
+        ("raw", -300),
+        ("mangle", -150),
+        ("filter", 0),
+        ("security", 50),
+    ];
     match hook {
         "prerouting" => names.push(("dstnat", -100)),
         "postrouting" => names.push(("srcnat", 100)),
         _ => {}
     }
-    let priority = match names.into_iter().find(|name| priority.abs_diff(name.1) <= 10) {
+    let priority = match names
+        .into_iter()
+        .find(|name| priority.abs_diff(name.1) <= 10)
+    {
         Some((name, base)) if priority < base => format!("{name} - {}", base - priority),
         Some((name, base)) if priority > base => format!("{name} + {}", priority - base),
         Some((name, _)) => name.to_owned(),
         None => priority.to_string(),
     };
-    let (kind, policy) = (chain.at(chain::TYPE).text(), verdict_name(chain.at(chain::POLICY)));
-    Some(format!("type {kind} hook {hook} priority {priority}; policy {policy};"))
+    let (kind, policy) = (
+        chain.at(chain::TYPE).text(),
+        verdict_name(chain.at(chain::POLICY)),
+    );
+    Some(format!(
+        "type {kind} hook {hook} priority {priority}; policy {policy};"
+    ))
 }
 
 fn has_flag(set: &Object, flag: u32) -> bool {
@@ -130,7 +160,11 @@ fn set_block(set: &Object, elements: &[String], selection: &Selection<'_>) -> Op
     if let size @ 1.. = set.at(set::DESCRIPTION).at(set::DESCRIPTION_SIZE).number() {
         lines.push(format!("size {size}"));
     }
-    let flags = [(set_flag::DYNAMIC, "dynamic"), (set_flag::INTERVAL, "interval"), (set_flag::TIMEOUT, "timeout")];
+    let flags = [
+        (set_flag::DYNAMIC, "dynamic"),
+        (set_flag::INTERVAL, "interval"),
+        (set_flag::TIMEOUT, "timeout"),
+    ];
     let flags = flag_names(set.at(set::FLAGS).number(), &flags);
     if !flags.is_empty() {
         lines.push(format!("flags {flags}"));
@@ -145,11 +179,16 @@ fn set_block(set: &Object, elements: &[String], selection: &Selection<'_>) -> Op
             datatype::PROTOCOL | datatype::PORT => 5,
             _ => 1,
         };
-        let rows: Vec<_> = elements.chunks(per_line).map(|row| row.join(", ")).collect();
+        let rows: Vec<_> = elements
+            .chunks(per_line)
+            .map(|row| row.join(", "))
+            .collect();
         lines.push(format!("elements = {{ {} }}", rows.join(",\n\t\t\t     ")));
     }
     let head = format!("{kind} {name} {{{}", selection.handle(set.at(set::HANDLE)));
-    selection.includes(kind, &name).then(|| block(&head, &lines))
+    selection
+        .includes(kind, &name)
+        .then(|| block(&head, &lines))
 }
 
 fn read_elements(socket: &Socket, set: &Object) -> io::Result<Vec<String>> {
@@ -159,7 +198,10 @@ fn read_elements(socket: &Socket, set: &Object) -> io::Result<Vec<String>> {
     })?;
     let key_type = set.at(set::KEY_TYPE).number();
     let mut sorted = BTreeMap::new();
-    for (_, item) in replies.iter().flat_map(|reply| reply.at(elements::LIST).children()) {
+    for (_, item) in replies
+        .iter()
+        .flat_map(|reply| reply.at(elements::LIST).children())
+    {
         let key = item.at(element::KEY).at(data::VALUE).0;
         let mut words = vec![value(key_type, key)];
         if let expiration @ 1.. = item.at(element::EXPIRATION).long() {
@@ -196,7 +238,13 @@ fn comment(Attribute(mut entries): Attribute<'_>, wanted: u8) -> Option<String> 
 
 fn duration(mut milliseconds: u64) -> String {
     let mut text = String::new();
-    for (unit, size) in [("d", 86_400_000), ("h", 3_600_000), ("m", 60_000), ("s", 1000), ("ms", 1)] {
+    for (unit, size) in [
+        ("d", 86_400_000),
+        ("h", 3_600_000),
+        ("m", 60_000),
+        ("s", 1000),
+        ("ms", 1),
+    ] {
         if milliseconds >= size {
             text += &format!("{}{unit}", milliseconds / size);
             milliseconds %= size;

@@ -3,6 +3,7 @@
 
 /// The table's name, in every kind of message.
 pub const TABLE: u16 = 1;
+pub const GENERATION: u16 = 1;
 pub const LIST_ITEM: u16 = 1;
 
 /// Message types, including the subsystem.
@@ -22,6 +23,7 @@ pub mod message {
     pub const NEW_ELEMENTS: u16 = 0xa0c;
     pub const GET_ELEMENTS: u16 = 0xa0d;
     pub const DELETE_ELEMENTS: u16 = 0xa0e;
+    pub const GET_GENERATION: u16 = 0xa10;
 }
 
 pub mod table {
@@ -145,6 +147,8 @@ pub mod meta {
     pub const KEY: u16 = 2;
     pub const FROM: u16 = 3;
     pub const MARK: u32 = 3;
+    pub const IIFNAME: u32 = 6;
+    pub const OIFNAME: u32 = 7;
     pub const L4PROTO: u32 = 16;
 }
 
