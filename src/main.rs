@@ -28,7 +28,7 @@ fn applet(name: &OsStr) -> Option<Applet> {
         "kube-controller-manager" => controllers::run,
         "kube-scheduler" => scheduler::run,
         "kubeadm" => kubelet::run_kubeadm,
-        "kubectl" => kubectl::run,
+        "kubectl" => |args| kubectl::run(args, depot::manifest),
         "kubelet" => kubelet::run_kubelet,
         "nft" => network::run_nft,
         "ptp" => network::run_ptp,

@@ -155,6 +155,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "etcd/bolt",
             "etcd/wal",
             "kube/api",
+            "node/depot",
             "node/sandbox",
         ],
     ),

@@ -1,5 +1,5 @@
-//! What a node can download without internet access: the package `etcd-client` and etcd's release
-//! archives.
+//! What a node can download without internet access: the package `etcd-client`, etcd's release
+//! archives and the manifests of add-ons.
 //!
 //! The applets `apt`, `apt-get`, `apt-cache`, `wget` and `curl` generate them on demand from the
 //! lab's own programs. Anything else fails as it would with the real tools.
@@ -7,6 +7,7 @@
 //! This crate opens no sockets, and knows nothing about namespaces, labs or grading.
 #![forbid(unsafe_code)]
 
+pub mod addons;
 mod apt;
 mod archive;
 mod curl;
@@ -38,14 +39,24 @@ pub fn run_curl(args: Vec<OsString>) -> ExitCode {
     in_a_node(args, |words| curl::run(&words))
 }
 
+/// The manifest at a URL, for `kubectl -f`. `None` outside a lab, where it would be mistaken for
+/// the real one.
+pub fn manifest(url: &str) -> Option<&'static str> {
+    let found = addons::find(url.split_once("://")?.1)?;
+    is_node().then_some(found.text)
+}
+
+fn is_node() -> bool {
+    std::env::current_exe().is_ok_and(|exe| exe.starts_with(LIBRARY))
+}
+
 /// Runs an applet only on a node, because anywhere else it would modify the host.
 fn in_a_node(args: Vec<OsString>, run: impl FnOnce(Vec<String>) -> u8) -> ExitCode {
     let words: Vec<String> = args
         .into_iter()
         .map(|word| word.to_string_lossy().into_owned())
         .collect();
-    let is_node = std::env::current_exe().is_ok_and(|exe| exe.starts_with(LIBRARY));
-    if !is_node {
+    if !is_node() {
         let word = words.first().map_or("this command", String::as_str);
         eprintln!("kubedrill: {word} works only on a node; start a lab and run it there");
         return ExitCode::from(2);

@@ -37,6 +37,7 @@ use std::process::ExitCode;
 
 pub use error::{Error, Preflight, Result};
 pub use fabric::{Fabric, Holder, NodeProcess, NodeState, maps_users, preflight, remove_session};
+pub use netlink::{delete_route, replace_route};
 pub use spec::{Account, Directory, Exec, FabricSpec, File, HostBind, NodeSpec, Subnet};
 pub use window::{columns, window_size};
 

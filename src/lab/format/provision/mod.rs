@@ -1,6 +1,7 @@
 //! The files of a lab's nodes before their first boot: the layout that kubeadm 1.37 creates, and
 //! the commands that students expect in a shell.
 
+pub mod addons;
 mod etcd_node;
 mod kubeconfig;
 mod manifests;
@@ -82,8 +83,8 @@ const KUBERNETES_APPLETS: [&str; 6] = [
 ];
 
 /// Run on the first control plane before a lab's own setup, with NODES (how many there are),
-/// APIS (the addresses of all API servers), CONTROL_PLANES (their nodes) and UPLOADS (see
-/// [`uploads`]) in its environment.
+/// APIS (the addresses of all API servers), CONTROL_PLANES (their nodes), UPLOADS (see
+/// [`uploads`]) and HAS_NETWORK (`true` if the nodes become Ready without an add-on) in its environment.
 pub const BOOTSTRAP: &str = include_str!("bootstrap.sh");
 
 /// Run on the first external member; ends when all of them answer.
@@ -180,7 +181,7 @@ pub fn nodes(
             .extend(kubelet_files(&pki, name, *address, api, false)?);
         fabric.nodes.push(node);
     }
-    runtime::install(&mut fabric.nodes, session)?;
+    runtime::install(&mut fabric.nodes, session, cluster.network)?;
     let has_users = sandbox::maps_users();
     let etcd_uid = match has_users {
         true => etcd_node::free_uid(&host_file("/etc/passwd"), &host_file("/etc/group")),

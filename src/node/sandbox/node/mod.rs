@@ -188,6 +188,8 @@ fn enter_own_namespaces(plan: &Plan<'_>, channel: &OwnedFd) -> Result<()> {
     }
     // Mount over the sysfs that shows the fabric's interfaces. On failure, that one stays.
     let _ = mounts::mount_sys();
+    // kubeadm requires it, and a node without Pods still forwards NodePorts.
+    let _ = fs::write("/proc/sys/net/ipv4/ip_forward", "1");
     // Lets `ping` work for every user; an older kernel may refuse it.
     let _ = fs::write("/proc/sys/net/ipv4/ping_group_range", "0 0");
     crate::netlink::limit_orphaned_connections();

@@ -1,0 +1,40 @@
+//! The manifests of cluster add-ons, which labs install and students download.
+
+/// One file of an add-on.
+pub struct Manifest {
+    /// The add-on's name in `[cluster]`, or `kube-proxy` or `coredns`, which every cluster has.
+    pub addon: &'static str,
+    /// Where its project publishes it, without `https://`. `*` stands for any one path segment,
+    /// such as a version. Empty if it can't be downloaded.
+    pub urls: &'static [&'static str],
+    /// YAML. Without URLs, it may use the placeholders of `lab/format/provision/addons.rs`.
+    pub text: &'static str,
+    /// A shell condition that holds once the add-on works; empty if a finished rollout is enough.
+    /// It runs on a control plane, with the nodes' addresses in `$NODE_IPS`.
+    pub ready: &'static str,
+}
+
+/// All manifests, in the order in which they are installed.
+pub const MANIFESTS: &[Manifest] = &[
+    // Services
+
+    // DNS
+
+    // Pod networks
+
+    // Load balancers
+
+    // Ingress and Gateway API
+];
+
+/// The manifest at a URL without its scheme.
+pub(crate) fn find(url: &str) -> Option<&'static Manifest> {
+    let matches = |pattern: &&str| {
+        let mut segments = pattern.split('/').zip(url.split('/'));
+        pattern.split('/').count() == url.split('/').count()
+            && segments.all(|(wanted, given)| wanted == given || wanted == "*" && !given.is_empty())
+    };
+    MANIFESTS
+        .iter()
+        .find(|manifest| manifest.urls.iter().any(matches))
+}
