@@ -19,6 +19,7 @@ fn applet(name: &OsStr) -> Option<Applet> {
     Some(match name.to_str()? {
         "apt" | "apt-cache" | "apt-get" => depot::run_apt,
         "containerd" => runtime::run,
+        "coredns" | "dig" | "host" | "nslookup" => dns::run,
         "crictl" => crictl::run,
         "curl" => depot::run_curl,
         "etcd" => |args| in_etcd_line(etcd, args),

@@ -123,6 +123,16 @@ const ARROWS: &[(&str, &[&str])] = &[
             "node/sandbox",
         ],
     ),
+    (
+        "node/dns",
+        &[
+            "base/go",
+            "base/net",
+            "kube/api",
+            "kube/client",
+            "kube/component",
+        ],
+    ),
     ("node/cri", &["base/go", "base/net"]),
     (
         "node/crictl",

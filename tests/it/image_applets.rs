@@ -189,7 +189,7 @@ fn missing_features_are_refused_by_name() {
             "'replicaof a 1'\nBad directive, or one that is not supported",
         ),
         ("stress --hdd 1", "--hdd is not supported"),
-        ("busybox nc -u a 1", "-u is not supported"),
+        ("busybox nc -o a 1", "-o is not supported"),
     ] {
         transcript(&format!("ask <<'END'\n{command}\nEND"), true).assert_contains(message);
     }

@@ -6,6 +6,7 @@ mod apiserver_kubectl;
 mod book_commands;
 mod container_runtime;
 mod control_plane_behaviour;
+mod dns;
 mod etcd_auth;
 mod etcd_cluster;
 mod etcd_conformance;

@@ -9,7 +9,9 @@ mod databases;
 mod demos;
 mod getopt;
 mod httpd;
+mod netcat;
 mod nginx;
+mod ping;
 mod process;
 mod redis;
 mod stress;
@@ -33,9 +35,11 @@ fn find(name: &str) -> Option<Applet> {
         "mariadb-admin" | "mysqladmin" => databases::mysqladmin,
         "mariadbd" => |args| databases::mysqld("mariadbd", args),
         "mysqld" => |args| databases::mysqld("mysqld", args),
+        "nc" | "netcat" => netcat::run,
         "nginx" => nginx::run,
         "pause" => process::pause,
         "pg_isready" => databases::pg_isready,
+        "ping" => |args| ping::run(args, false),
         "postgres" => databases::postgres,
         "redis-cli" => redis::cli::run,
         "redis-server" => redis::run,

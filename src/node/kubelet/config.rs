@@ -34,6 +34,8 @@ pub struct Config {
     /// The name servers of Pods. If empty, they use the node's.
     pub cluster_dns: Vec<String>,
     pub cluster_domain: String,
+    /// The path of the resolver settings that Pods inherit; empty for none.
+    pub resolv_conf: String,
 }
 
 const DEFAULT_RUNTIME: &str = "unix:///run/containerd/containerd.sock";
@@ -41,6 +43,8 @@ const DEFAULT_RUNTIME: &str = "unix:///run/containerd/containerd.sock";
 const FLAGS: Table = Table {
     own: &[
         ("client-ca-file", Kind::Value),
+        ("cluster-dns", Kind::Value),
+        ("cluster-domain", Kind::Value),
         ("config", Kind::Value),
         ("container-runtime-endpoint", Kind::Value),
         ("file-check-frequency", Kind::Duration),
@@ -50,6 +54,7 @@ const FLAGS: Table = Table {
         ("node-ip", Kind::Value),
         ("pod-manifest-path", Kind::Value),
         ("port", Kind::Int),
+        ("resolv-conf", Kind::Value),
     ],
     beyond: include_str!("flags.txt"),
 };
@@ -203,6 +208,18 @@ fn load(path: &Path) -> Result<Value, String> {
         })
 }
 
+/// Like the real kubelet, this skips entries that aren't addresses.
+fn cluster_dns(flags: &Flags, config: &Value) -> Vec<String> {
+    let all: Vec<_> = match flags.given("cluster-dns") {
+        Some(list) => list.split(',').collect(),
+        None => object::strings(config, "clusterDNS").collect(),
+    };
+    all.into_iter()
+        .filter(|ip| ip.parse::<std::net::IpAddr>().is_ok())
+        .map(String::from)
+        .collect()
+}
+
 impl Config {
     /// Reads the flags and the configuration file. `hostname` is the default node name.
     ///
@@ -226,10 +243,8 @@ impl Config {
                 format!("invalid configuration: {key} (--{flag}) {port} {rule}")
             })
         };
-        let path = |key: &str, flag: &str| match flags.given(flag) {
-            Some(path) => path.into(),
-            None => object::text(&config, key).into(),
-        };
+        let text = |key, flag| flags.given(flag).or(object::at(&config, key).as_str());
+        let path = |key, flag| text(key, flag).unwrap_or_default().into();
         let address = flags.get("node-ip").and_then(|ip| ip.parse().ok());
         Ok(Self {
             node: flags
@@ -253,10 +268,13 @@ impl Config {
                 endpoint
             }
             .into(),
-            cluster_dns: object::strings(&config, "clusterDNS")
-                .map(str::to_owned)
-                .collect(),
-            cluster_domain: object::text(&config, "clusterDomain").into(),
+            cluster_dns: cluster_dns(flags, &config),
+            cluster_domain: text("clusterDomain", "cluster-domain")
+                .unwrap_or_default()
+                .into(),
+            resolv_conf: text("resolvConf", "resolv-conf")
+                .unwrap_or("/etc/resolv.conf")
+                .into(),
             taints: object::list(&config, "registerWithTaints").to_vec(),
         })
     }

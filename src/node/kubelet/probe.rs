@@ -16,6 +16,8 @@ use crate::action::{Failure, Target};
 const EAGER: Duration = Duration::from_secs(1);
 /// The same for static Pods, whose initial delay is skipped too: a lab waits for them.
 const EAGER_STATIC: Duration = Duration::from_secs(10);
+/// The same for add-ons such as CoreDNS, which can't become ready before kube-proxy has started.
+const EAGER_CRITICAL: Duration = Duration::from_secs(10);
 const EAGER_PERIOD: Duration = Duration::from_millis(25);
 
 /// What a container's probes have found so far.
@@ -83,6 +85,11 @@ impl Prober {
         if kind != "Liveness" && crate::manifest::is_static(&self.target.pod) {
             eager = self.started_at.elapsed() + delay.max(EAGER_STATIC);
         } else {
+            if kind != "Liveness"
+                && self.target.pod["spec"]["priorityClassName"] == "system-cluster-critical"
+            {
+                eager = EAGER_CRITICAL;
+            }
             sleep(delay.saturating_sub(self.started_at.elapsed())).await;
         }
         // The latest result, and how many times in a row it came.

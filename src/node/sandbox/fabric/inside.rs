@@ -113,6 +113,7 @@ fn start(spec: &FabricSpec, ids: &IdMap, link: &Link) -> Result<Netlink> {
     // timing out.
     let _ = fs::write("/proc/sys/net/ipv4/ip_forward", "1");
     crate::netlink::limit_orphaned_connections();
+    super::name_server::start(spec).context("start the name server")?;
     Ok(netlink)
 }
 

@@ -3,6 +3,7 @@
 mod inside;
 mod link;
 mod look;
+mod name_server;
 mod preflight;
 mod processes;
 mod state;

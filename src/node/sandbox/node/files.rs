@@ -77,12 +77,12 @@ pub(super) fn write_all(plan: &Plan<'_>, first_boot: bool) -> Result<()> {
         put(&File::new("/etc/hosts", etc::hosts(node, plan.nodes)))?;
         put(&File::new(
             "/etc/resolv.conf",
-            "# No name server: the lab has no internet access.\n",
+            format!("nameserver {}\n", plan.subnet.gateway()),
         ))?;
         put(&File::new("/etc/fstab", ""))?;
         put(&File::new(
             "/etc/nsswitch.conf",
-            "passwd: files\ngroup: files\nhosts: files\n",
+            "passwd: files\ngroup: files\nhosts: files dns\n",
         ))?;
         put(&File::new("/etc/machine-id", format!("{}\n", machine_id()?)).mode(0o444))?;
         put(&File::new("/root/.bashrc", BASHRC))?;

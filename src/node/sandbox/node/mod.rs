@@ -191,7 +191,8 @@ fn enter_own_namespaces(plan: &Plan<'_>, channel: &OwnedFd) -> Result<()> {
     // kubeadm requires it, and a node without Pods still forwards NodePorts.
     let _ = fs::write("/proc/sys/net/ipv4/ip_forward", "1");
     // Lets `ping` work for every user; an older kernel may refuse it.
-    let _ = fs::write("/proc/sys/net/ipv4/ping_group_range", "0 0");
+    let groups = if plan.has_users { "0 65534" } else { "0 0" };
+    let _ = fs::write("/proc/sys/net/ipv4/ping_group_range", groups);
     crate::netlink::limit_orphaned_connections();
     Ok(())
 }
