@@ -45,10 +45,10 @@ fn resource_list(registry: &Registry, group: &str, version: &str) -> Option<Valu
             .filter(|kind| kind.stored())
         {
             let stored = registry.iter().find(|first| first.prefix == kind.prefix)?;
-            let hash = Sha256::digest(format!(
-                "{}/{}/{}",
-                stored.group, stored.version, stored.kind
-            ));
+            let hash = Sha256::digest(match &kind.custom {
+                Some(custom) => format!("{}/{}", custom.storage_version, kind.kind),
+                None => format!("{}/{}/{}", stored.group, stored.version, stored.kind),
+            });
             entry["storageVersionHash"] = STANDARD.encode(&hash[..8]).into();
         }
     }

@@ -1,7 +1,9 @@
 //! The `object` probe.
 
+use std::sync::Arc;
+
 use kube_api::jsonpath::{JsonPath, JsonPathError, relaxed};
-use kube_api::resources::Registry;
+use kube_api::resources::{CUSTOM_RESOURCE_DEFINITIONS, Registry, Resource};
 use lab_format::{Cluster, Table, defaults, names::require_object};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -18,7 +20,8 @@ use crate::{
 /// Checks a Kubernetes object through the API.
 #[derive(Debug, Deserialize, JsonSchema)]
 pub struct ObjectProbe {
-    /// The object, such as `deploy/web`.
+    /// The object, such as `deploy/web`. A custom kind is written as the name of its definition, as
+    /// in `gateways.gateway.networking.k8s.io/web`.
     #[serde(rename = "object")]
     reference: String,
     /// The object's namespace.
@@ -82,12 +85,7 @@ impl Probe for ObjectProbe {
             .reference
             .split_once('/')
             .unwrap_or((&self.reference, ""));
-        let Some(resource) = Registry::builtin().by_name(kind) else {
-            return Err(Outcome::could_not_look(
-                place,
-                format!("the lab uses an unknown kind: {kind}"),
-            ));
-        };
+        let resource = find_kind(scene, kind, &place).await?;
         let path = resource.path(&self.namespace, name);
         // Pods become ready, and start anew after a restore; nothing else is waited for.
         let get = async || match scene.api.get(&path).await {
@@ -131,6 +129,26 @@ impl Probe for ObjectProbe {
     }
 }
 
+/// A built-in kind, or a custom one by the name of its definition. A missing definition fails even
+/// a check that an object is gone, so that a misspelt kind can't pass.
+pub(super) async fn find_kind(scene: &Scene<'_>, kind: &str, place: &str) -> Result<Arc<Resource>> {
+    if let Some(builtin) = Registry::builtin().by_name(kind) {
+        return Ok(Arc::clone(builtin));
+    }
+    let found = scene
+        .api
+        .get(&CUSTOM_RESOURCE_DEFINITIONS.path("", kind))
+        .await;
+    let served = match found.map_err(|reason| Outcome::could_not_look(place, reason))? {
+        Found::Object(definition) => kube_api::resources::custom::served(&definition),
+        Found::Missing => Vec::new(),
+    };
+    served.into_iter().next().map(Arc::new).ok_or_else(|| {
+        let expected = format!("an established CustomResourceDefinition {kind}");
+        Outcome::failed(place, "the cluster does not serve this kind", expected)
+    })
+}
+
 /// The kinds for which `kubectl get` shows a ready count.
 const HAVE_READY: [&str; 6] = [
     "Pod",
@@ -157,15 +175,16 @@ fn validate_ready(table: &Table<'_>, reference: &str, ready: &str) {
         table.error("ready", "lab::object", &message, &label);
         return;
     }
-    let kind = reference
-        .split('/')
-        .next()
-        .and_then(|kind| Registry::builtin().by_name(kind));
-    if let Some(kind) = kind.filter(|one| !HAVE_READY.contains(&one.kind.as_str())) {
+    let word = reference.split('/').next().unwrap_or_default();
+    let kind = Registry::builtin()
+        .by_name(word)
+        .map(|one| one.kind.as_str());
+    let kind = kind.or(lab_format::names::is_custom(word).then_some("custom object"));
+    if let Some(kind) = kind.filter(|kind| !HAVE_READY.contains(kind)) {
         table.error(
             "ready",
             "lab::object",
-            &format!("a {} has no ready count", kind.kind),
+            &format!("a {kind} has no ready count"),
             &format!(
                 "expected no `ready`; it applies to {}",
                 HAVE_READY.join(", ")

@@ -244,10 +244,7 @@ async fn of_keys(scene: &Scene<'_>, probe: &AnswerProbe) -> Result<Truth> {
 async fn of_object(scene: &Scene<'_>, probe: &AnswerProbe) -> Result<Truth> {
     let place = probe.of.clone();
     let (kind, name) = probe.of.split_once('/').unwrap_or((&probe.of, ""));
-    let Some(resource) = kube_api::resources::Registry::builtin().by_name(kind) else {
-        let reason = format!("the lab uses an unknown kind: {kind}");
-        return Err(Outcome::could_not_look(place, reason));
-    };
+    let resource = super::object::find_kind(scene, kind, &place).await?;
     let found = scene.api.get(&resource.path(&probe.namespace, name)).await;
     let object = match found.map_err(|reason| Outcome::could_not_look(&place, reason))? {
         Found::Object(object) => object,
