@@ -67,6 +67,16 @@ const CONTROLLERS: &[(&str, &str, Start)] = &[
     ("disruption", "disruption-controller", disruption::start),
     ("endpoints", "endpoint-controller", endpoints::start),
     (
+        "endpointslice",
+        "endpointslice-controller",
+        endpoints::slices::start,
+    ),
+    (
+        "endpointslice-mirroring",
+        "endpointslicemirroring-controller",
+        endpoints::mirroring::start,
+    ),
+    (
         "garbage-collector",
         "generic-garbage-collector",
         garbage::start,
