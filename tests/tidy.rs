@@ -144,7 +144,17 @@ const ARROWS: &[(&str, &[&str])] = &[
             "node/cri",
         ],
     ),
-    ("node/network", &["node/sandbox"]),
+    (
+        "node/network",
+        &[
+            "base/go",
+            "base/net",
+            "kube/api",
+            "kube/client",
+            "kube/component",
+            "node/sandbox",
+        ],
+    ),
     (
         "node/runtime",
         &[

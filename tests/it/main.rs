@@ -50,6 +50,7 @@ mod one_file;
 mod poor_hosts;
 mod sandbox_fabric;
 mod seed_commands;
+mod services;
 mod streams;
 mod support;
 mod workloads;

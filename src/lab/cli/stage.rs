@@ -73,6 +73,9 @@ pub fn engine(args: &args::Engine) -> Engine {
 /// Names what is missing.
 pub fn can_run(lab: &Lab) -> Result<(), Error> {
     sandbox::preflight()?;
+    if lab.cluster.awaits_addons {
+        sandbox::check_kernel_features()?;
+    }
     if lab.cluster.users && !sandbox::maps_users() {
         return Err(Error::NoUsers(format!("the lab {}", lab.id)));
     }

@@ -17,13 +17,26 @@ pub struct Manifest {
 /// All manifests, in the order in which they are installed.
 pub const MANIFESTS: &[Manifest] = &[
     // Services
-
+    Manifest {
+        addon: "kube-proxy",
+        urls: &[],
+        text: include_str!("addons/kube-proxy.yaml"),
+        ready: r#"for ip in $NODE_IPS; do
+            exec 3<>"/dev/tcp/$ip/10256" && printf 'GET /healthz HTTP/1.0\r\n\r\n' >&3 &&
+                read -r _ status _ <&3 && [ "$status" = 200 ] || exit
+        done"#,
+    },
     // DNS
 
     // Pod networks
 
     // Load balancers
-
+    Manifest {
+        addon: "load-balancer",
+        urls: &[],
+        text: include_str!("addons/load-balancer.yaml"),
+        ready: "",
+    },
     // Ingress and Gateway API
 ];
 

@@ -2,11 +2,18 @@
 //! Pod a routed veth pair.
 #![forbid(unsafe_code)]
 
+mod daemon;
+mod features;
 mod ipam;
+mod load_balancer;
 mod netfilter;
 pub mod nft;
+mod proxy;
 
+pub use features::run as run_kernel_features;
+pub use load_balancer::run as run_load_balancer;
 pub use nft::command::run as run_nft;
+pub use proxy::run as run_kube_proxy;
 
 use std::{env, ffi::OsString, process::ExitCode};
 

@@ -76,6 +76,14 @@ impl Message {
         }
     }
 
+    fn address(&mut self, link_index: u32, address: Ipv4Addr, prefix: u8) {
+        // struct ifaddrmsg: family, prefix, flags, scope, index.
+        self.0.extend([libc::AF_INET as u8, prefix, 0, 0]);
+        self.0.extend(link_index.to_ne_bytes());
+        self.attribute(IFA_LOCAL, &address.octets());
+        self.attribute(IFA_ADDRESS, &address.octets());
+    }
+
     fn attribute(&mut self, kind: u16, value: &[u8]) {
         self.nest(kind, |message| message.0.extend(value));
     }
@@ -208,11 +216,7 @@ impl Netlink {
     /// Gives a link an address.
     pub(crate) fn add_address(&self, name: &str, address: Ipv4Addr, prefix: u8) -> io::Result<()> {
         let mut message = Message::new(RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL);
-        // struct ifaddrmsg: family, prefix, flags, scope, index.
-        message.0.extend([libc::AF_INET as u8, prefix, 0, 0]);
-        message.0.extend(index_of(name)?.to_ne_bytes());
-        message.attribute(IFA_LOCAL, &address.octets());
-        message.attribute(IFA_ADDRESS, &address.octets());
+        message.address(index_of(name)?, address, prefix);
         self.request(message)
     }
 
@@ -247,6 +251,18 @@ pub fn replace_route(network: Subnet, gateway: Ipv4Addr) -> io::Result<()> {
 pub fn delete_route(network: Subnet, gateway: Ipv4Addr) -> io::Result<()> {
     let mut message = Message::new(RTM_DELROUTE, 0);
     message.route(network.host(0), network.prefix, Some(gateway));
+    Netlink::open()?.request(message)
+}
+
+/// Adds a /32 address to a link in the caller's network namespace.
+pub fn add_host_address(link: &str, address: Ipv4Addr) -> io::Result<()> {
+    Netlink::open()?.add_address(link, address, 32)
+}
+
+/// Undoes [`add_host_address`].
+pub fn remove_host_address(link: &str, address: Ipv4Addr) -> io::Result<()> {
+    let mut message = Message::new(libc::RTM_DELADDR, 0);
+    message.address(index_of(link)?, address, 32);
     Netlink::open()?.request(message)
 }
 

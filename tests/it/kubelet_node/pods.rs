@@ -15,6 +15,11 @@ fn quote(text: &str) -> String {
 }
 
 fn run(table: &str) {
+    run_on("workers = 1", table);
+}
+
+/// `shape` is the contents of `[cluster]`.
+pub fn run_on(shape: &str, table: &str) {
     let (mut manifests, mut rows) = (String::new(), String::new());
     for line in table
         .lines()
@@ -36,7 +41,7 @@ fn run(table: &str) {
     let script = format!(
         "{functions}\necho '== rows'\n{{\n{manifests}}} | kubectl create -f - >/dev/null\n{rows}echo done; echo '== end'\n"
     );
-    let text = on_cluster("workers = 1", &script);
+    let text = on_cluster(shape, &script);
     assert!(section(&text, "rows") == "done\n", "{text}");
 }
 

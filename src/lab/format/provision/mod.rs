@@ -53,6 +53,7 @@ const APPLETS: &[&str] = &[
     "journalctl",
     "hostnamectl",
     "timedatectl",
+    "nft",
     "sudo",
     "su",
     "ssh",

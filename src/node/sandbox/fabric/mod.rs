@@ -28,7 +28,7 @@ use crate::spec::{Exec, FabricSpec, File};
 use crate::sys;
 
 pub use look::Holder;
-pub(crate) use preflight::trial;
+pub(crate) use preflight::{mount_trial_file_systems, trial};
 pub use processes::NodeProcess;
 use state::{NodeEntry, State};
 pub(crate) use supervisor::run as run_supervisor;
