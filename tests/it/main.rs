@@ -34,6 +34,7 @@ mod kubectl_side_by_side;
 mod kubelet_node;
 mod lab_authoring;
 mod lab_backup_restore;
+mod lab_connect;
 mod lab_exam;
 mod lab_faults;
 mod lab_interrupts;

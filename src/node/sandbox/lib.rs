@@ -36,7 +36,9 @@ use std::path::Path;
 use std::process::ExitCode;
 
 pub use error::{Error, Preflight, Result};
-pub use fabric::{Fabric, Holder, NodeProcess, NodeState, maps_users, preflight, remove_session};
+pub use fabric::{
+    Fabric, Holder, NetworkView, NodeProcess, NodeState, maps_users, preflight, remove_session,
+};
 pub use spec::{Account, Directory, Exec, FabricSpec, File, HostBind, NodeSpec, Subnet};
 pub use window::{columns, window_size};
 

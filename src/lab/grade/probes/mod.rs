@@ -5,6 +5,7 @@ pub mod answer;
 pub mod certificate;
 pub mod cold_database;
 pub mod command;
+pub mod connect;
 pub mod data_dir;
 pub mod file;
 pub mod flags;
@@ -41,6 +42,7 @@ const PROBES: &[Kind] = &[
     Kind::of::<members::MembersProbe>(),
     Kind::of::<handover::HandoverProbe>(),
     Kind::of::<object::ObjectProbe>(),
+    Kind::of::<connect::ConnectProbe>(),
     Kind::of::<file::FileProbe>(),
     Kind::of::<key::KeyProbe>(),
     Kind::of::<certificate::CertificateProbe>(),

@@ -3,6 +3,7 @@
 mod inside;
 mod link;
 mod look;
+mod network;
 mod preflight;
 mod processes;
 mod state;
@@ -27,6 +28,7 @@ use crate::spec::{Exec, FabricSpec, File};
 use crate::sys;
 
 pub use look::Holder;
+pub use network::NetworkView;
 pub(crate) use preflight::trial;
 pub use processes::NodeProcess;
 use state::{NodeEntry, State};
