@@ -260,7 +260,8 @@ impl Server {
         leader_term: Option<u64>,
     ) -> Result<Response, EtcdError> {
         if !self.0.store.within_quota(cost_bytes) {
-            rt::spawn(self.clone().raise_nospace());
+            // As in etcd, a client that gets this error can already list the alarm.
+            self.clone().raise_nospace().await;
             return Err(EtcdError::NoSpace);
         }
         let progress = &self.0.progress;

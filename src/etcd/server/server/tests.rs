@@ -371,8 +371,10 @@ async fn a_full_quota_raises_the_alarm_until_it_is_disarmed() {
     ready(&server).await;
     let value = "x".repeat(4096);
     let mut error = None;
-    // The size is that of the last commit, which comes every 100 ms.
-    for at in 0..20_000 {
+    for at in 0..100 {
+        // The quota looks at the last commit. If that were left to the timer, a fast machine would
+        // write thousands of keys, whose tombstones outlive the compaction below.
+        server.store().commit().unwrap();
         if let Err(found) = server
             .put(&Caller::nobody(), put_request(&format!("k{at}"), &value))
             .await
@@ -387,13 +389,6 @@ async fn a_full_quota_raises_the_alarm_until_it_is_disarmed() {
         "etcdserver: mvcc: database space exceeded"
     );
     assert_eq!(error.code(), 8);
-    tokio::time::timeout(Duration::from_secs(5), async {
-        while server.store().alarms().is_empty() {
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-    })
-    .await
-    .expect("the alarm is raised");
     assert_eq!(
         server.status().errors,
         [format!("memberID:{} alarm:NOSPACE ", server.id())]
