@@ -21,8 +21,9 @@ mod v2_backup;
 mod words;
 
 use std::fs;
+use std::os::unix::process::ExitStatusExt as _;
 use std::path::Path;
-use std::process::{Child, Stdio};
+use std::process::{Child, ExitStatus, Output, Stdio};
 use std::time::{Duration, Instant};
 
 use testkit::Transcript;
@@ -225,7 +226,26 @@ pub fn run_table(table: &str, context: &Context, side: Side, before: &[&str]) ->
         .collect()
 }
 
-/// The same, with `member` as the endpoint.
+/// Like [`run_table`], for rows that are meant to time out. On a busy machine, a short timeout can
+/// expire before the first response, so longer ones are tried if the answer isn't the recorded one.
+fn run_with_timeouts(name: &str, table: &str, context: &Context, side: Side) -> Transcript {
+    let recorded = testkit::expected(&format!("etcdctl/{name}"));
+    let run = |line| {
+        let expected = recorded.as_ref().map(|recorded| recorded.answer(line));
+        let mut answer = String::new();
+        for timeout in &["300ms", "2s", "8s"][usize::from(expected.is_none())..] {
+            let flag = format!("--command-timeout={timeout}");
+            answer = run_until_heard(context, side, &Row::parse(line), &[&flag]).to_string();
+            if expected.is_none_or(|expected| expected == portable(&answer)) {
+                break;
+            }
+        }
+        (line, answer)
+    };
+    table.trim().lines().map(run).collect()
+}
+
+/// Like [`run_table`], with `member` as the endpoint.
 fn run_table_at(member: &Member, table: &str, context: &Context, side: Side) -> Transcript {
     let endpoint = format!("127.0.0.1:{}", member.client);
     run_table(table, context, side, &["--endpoints", &endpoint])
@@ -326,9 +346,8 @@ fn words_are_completed_the_same() {
 fn nobody_to_log_in_at_is_told_in_the_same_words() {
     let member = Member::start(&[]);
     let context = beside(&member);
-    let short: &[&str] = &["--command-timeout=400ms"];
     compare("unreachable-login", |side| {
-        run_table(USERS_DOWN, &context, side, short)
+        run_with_timeouts("unreachable-login", USERS_DOWN, &context, side)
     });
 }
 
@@ -404,7 +423,7 @@ fn dead_ends_are_told_in_the_same_words() {
         context
             .masks
             .push((format!("tcp/{}", member.client), "tcp/CLIENT"));
-        run_table(DOWN, &context, side, &["--command-timeout=400ms"]).masked(portable)
+        run_with_timeouts("unreachable", DOWN, &context, side).masked(portable)
     });
 }
 
@@ -477,28 +496,45 @@ fn certificates_are_judged_in_the_same_words() {
     context
         .masks
         .push((good.ids()[0][..16].to_owned(), "MEMBERX"));
-    let short: &[&str] = &["--command-timeout=600ms"];
-    compare("tls", |side| run_table(TLS, &context, side, short));
+    compare("tls", |side| run_with_timeouts("tls", TLS, &context, side));
 }
 
-/// What a watch prints while keys change.
-fn watched(side: Side, member: &Member, more: &[&str]) -> Seen {
+/// What a watch prints while keys change. `expected` is `None` while recording.
+fn watched(side: Side, member: &Member, more: &[&str], expected: Option<&str>) -> Seen {
+    let has_watchers = |count: u8| {
+        let metrics = v2::ask(member.client, "GET /metrics").body;
+        metrics.contains(&format!("\netcd_debugging_mvcc_watcher_total {count}\n"))
+    };
+    wait_for("the previous watch to end", || has_watchers(0));
+    let [out, err] = [(); 2].map(|()| tempfile::NamedTempFile::new().expect("a file"));
     let mut watch = side
         .program("etcdctl")
         .args(["--endpoints", &format!("127.0.0.1:{}", member.client)])
         .args(["watch", "k", "--prefix", "--prev-kv"])
         .args(more)
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
+        .stdout(out.reopen().expect("the file"))
+        .stderr(err.reopen().expect("the file"))
         .spawn()
         .expect("the program starts");
-    std::thread::sleep(Duration::from_millis(700));
+    wait_for("the watch", || has_watchers(1));
     for change in ["put k1 v", "put other v", "put k2 w", "del k1", "del k2"] {
         offline::ctl(member, &Vec::from_iter(change.split(' ')));
     }
-    std::thread::sleep(Duration::from_millis(500));
-    watch.kill().expect("the watch still runs");
-    let seen = beside(member).seen(&watch.wait_with_output().expect("the watch ends"));
+    let (context, start) = (beside(member), Instant::now());
+    let seen = loop {
+        std::thread::sleep(Duration::from_millis(100));
+        let status = watch.try_wait().expect("its status");
+        let seen = context.seen(&Output {
+            status: status.unwrap_or(ExitStatus::from_raw(nix::libc::SIGKILL)),
+            stdout: fs::read(&out).expect("the file"),
+            stderr: fs::read(&err).expect("the file"),
+        });
+        if expected == Some(&seen.to_string()) || start.elapsed() > Duration::from_secs(10) {
+            break seen;
+        }
+    };
+    watch.kill().expect("a process of ours");
+    watch.wait().expect("the watch ends");
     match more {
         ["-w", "table"] => assert!(seen.stderr.contains("not supported"), "{seen}"),
         _ => assert!(!seen.stdout.is_empty(), "{seen}"),
@@ -517,9 +553,14 @@ fn watches_read_the_same() {
         &["--hex"],
         &["--", "sh", "-c", "env | grep ^ETCD_ | sort"],
     ];
+    let recorded = testkit::expected("etcdctl/watch");
     compare("watch", |side| {
         let member = Member::start(&[]);
-        let watch = |more| (format!("watch {more:?}"), watched(side, &member, more));
+        let watch = |more| {
+            let row = format!("watch {more:?}");
+            let expected = recorded.as_ref().map(|recorded| recorded.answer(&row));
+            (row, watched(side, &member, more, expected))
+        };
         formats.into_iter().map(watch).collect()
     });
 }

@@ -178,6 +178,8 @@ impl Server {
             .env("TMPDIR", dir)
             .env("KUBE_EDITOR", "sed -i s/nginx:./nginx:9/")
             .env("TZ", "UTC")
+            // Google's kubectl spends a quarter of its short life collecting garbage.
+            .env("GOGC", "off")
             .current_dir(dir);
         for word in words(line) {
             match word.as_str() {

@@ -20,10 +20,10 @@ const ENABLED: &[&str] = &["--enable-v2"];
 
 /// What a member answered: the status, the headers that mean something, the body.
 #[derive(Debug, PartialEq)]
-struct Answer {
+pub struct Answer {
     status: u16,
     headers: Vec<(String, String)>,
-    body: String,
+    pub body: String,
 }
 
 impl fmt::Display for Answer {
@@ -37,7 +37,7 @@ impl fmt::Display for Answer {
 }
 
 /// Asks as a row says.
-fn ask(port: u16, row: &str) -> Answer {
+pub fn ask(port: u16, row: &str) -> Answer {
     exchange(connect(port), port, row)
 }
 
@@ -196,7 +196,13 @@ fn v2_commands_read_the_same() {
             COMMANDS,
             &beside(&member),
             side,
-            &["--endpoints", &endpoint],
+            // The default timeouts are too short for bcrypt on a busy machine.
+            &[
+                "--endpoints",
+                &endpoint,
+                "--timeout=30s",
+                "--total-timeout=30s",
+            ],
         )
     });
 }
@@ -255,8 +261,10 @@ fn v2_exec_watch_runs_the_same() {
             &["rm", "/k/a"],
             &["set", "/other", "1"],
         ];
-        // The watch has no word for that it listens.
-        std::thread::sleep(Duration::from_millis(700));
+        wait_for("the watch", || {
+            let stats = ask(member.client, "GET /v2/stats/store").body;
+            stats.contains("\"watchers\":1")
+        });
         for (count, words) in changes.iter().enumerate() {
             change(words);
             let seen = (count + 1).min(3);
@@ -315,6 +323,8 @@ impl Drop for Running {
 
 /// All that a member knows, without the seconds that are left.
 fn contents(port: u16) -> Vec<String> {
+    // The TTL of an expired key is omitted for a second, and negative if the log is replayed later.
+    let ttl = regex_lite::Regex::new(r#""ttl":-?\d+,"#).expect("a pattern");
     [
         "GET /v2/keys?recursive=true&sorted=true",
         "GET /v2/keys/dir/_hidden",
@@ -334,7 +344,7 @@ fn contents(port: u16) -> Vec<String> {
         answer
             .headers
             .retain(|(name, _)| !counts.contains(&name.as_str()));
-        let body = without_ttl(&answer.body);
+        let body = ttl.replace_all(&answer.body, "");
         format!("{row}: {} {:?} {body}", answer.status, answer.headers)
     })
     .collect()
