@@ -37,7 +37,9 @@ use std::path::Path;
 use std::process::ExitCode;
 
 pub use error::{Error, Preflight, Result};
-pub use fabric::{Fabric, Holder, NodeProcess, NodeState, maps_users, preflight, remove_session};
+pub use fabric::{
+    Fabric, Holder, NetworkView, NodeProcess, NodeState, maps_users, preflight, remove_session,
+};
 pub use features::{check_kernel_features, print_missing_features};
 pub use netlink::{add_host_address, delete_route, remove_host_address, replace_route};
 pub use spec::{Account, Directory, Exec, FabricSpec, File, HostBind, NodeSpec, Subnet};

@@ -4,6 +4,7 @@ mod inside;
 mod link;
 mod look;
 mod name_server;
+mod network;
 mod preflight;
 mod processes;
 mod state;
@@ -28,6 +29,7 @@ use crate::spec::{Exec, FabricSpec, File};
 use crate::sys;
 
 pub use look::Holder;
+pub use network::NetworkView;
 pub(crate) use preflight::{mount_trial_file_systems, trial};
 pub use processes::NodeProcess;
 use state::{NodeEntry, State};
