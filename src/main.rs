@@ -42,6 +42,8 @@ fn applet(name: &OsStr) -> Option<Applet> {
         "hostnamectl" => sandbox::run_hostnamectl,
         "timedatectl" => sandbox::run_timedatectl,
         "sudo" => sandbox::run_sudo,
+        "nginx-gateway" => ingress::run_gateway,
+        "nginx-ingress-controller" => ingress::run_ingress,
         "peer-link" => sandbox::run_relay,
         "pgrep" | "pkill" => sandbox::run_pgrep,
         "ps" => sandbox::run_ps,

@@ -133,6 +133,16 @@ const ARROWS: &[(&str, &[&str])] = &[
             "kube/component",
         ],
     ),
+    (
+        "node/ingress",
+        &[
+            "base/go",
+            "base/net",
+            "kube/api",
+            "kube/client",
+            "kube/component",
+        ],
+    ),
     ("node/cri", &["base/go", "base/net"]),
     (
         "node/crictl",
@@ -300,6 +310,7 @@ const BANS: &[Ban] = &[
             "kube/kubectl",
             "kube/scheduler",
             "lab/grade",
+            "node/ingress",
             "node/kubelet",
             "kube/streaming",
             "node/cri",
@@ -330,6 +341,7 @@ const BANS: &[Ban] = &[
             "kube/kubectl",
             "kube/scheduler",
             "lab/grade",
+            "node/ingress",
             "node/kubelet",
             "kube/streaming",
             "node/cri",

@@ -30,6 +30,7 @@ mod etcd_start;
 mod etcdctl_side_by_side;
 mod image_applets;
 mod image_commands;
+mod ingress_gateway;
 mod kube_flags;
 mod kubectl_side_by_side;
 mod kubelet_node;

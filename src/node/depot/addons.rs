@@ -38,6 +38,28 @@ pub const MANIFESTS: &[Manifest] = &[
         ready: "",
     },
     // Ingress and Gateway API
+    Manifest {
+        addon: "ingress-nginx",
+        urls: &[
+            "raw.githubusercontent.com/kubernetes/ingress-nginx/*/deploy/static/provider/cloud/deploy.yaml",
+        ],
+        text: include_str!("addons/ingress-nginx.yaml"),
+        ready: "",
+    },
+    Manifest {
+        addon: "gateway",
+        urls: &["github.com/kubernetes-sigs/gateway-api/releases/download/*/standard-install.yaml"],
+        text: include_str!("addons/gateway-api.yaml"),
+        ready: "",
+    },
+    Manifest {
+        addon: "gateway",
+        urls: &[
+            "raw.githubusercontent.com/nginx/nginx-gateway-fabric/*/deploy/default/deploy.yaml",
+        ],
+        text: include_str!("addons/nginx-gateway.yaml"),
+        ready: "",
+    },
 ];
 
 /// The manifest at a URL without its scheme.
