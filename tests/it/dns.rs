@@ -1,7 +1,7 @@
 //! Runs the tables in `dns/` on a node, with our `coredns`, `dig`, `host`, `nslookup`, `nc` and
-//! `ping`, and with the real ones. `kubelet_node/dns.rows` tests the cluster's own DNS.
+//! `ping`, and with the real ones. Each line is a command; `dns/prelude.sh` has their functions.
 //!
-//! Each line of a table is a command; `dns/prelude.sh` has their functions.
+//! `dns/cluster.rows` tests the cluster's own DNS, in the format of `kubelet_node/pods.rs`.
 
 use std::fs;
 
@@ -76,6 +76,14 @@ fn transcript(is_ours: bool) -> Transcript {
 #[test]
 fn coredns_and_the_network_tools_answer_like_the_real_ones() {
     built::compare("images/dns", [false, true], transcript);
+}
+
+#[test]
+fn names_resolve_in_pods() {
+    crate::kubelet_node::pods::run_on(
+        "workers = 1\nnetwork = \"ptp\"",
+        include_str!("dns/cluster.rows"),
+    );
 }
 
 #[test]

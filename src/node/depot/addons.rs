@@ -27,7 +27,13 @@ pub const MANIFESTS: &[Manifest] = &[
         done"#,
     },
     // DNS
-
+    Manifest {
+        addon: "coredns",
+        urls: &[],
+        text: include_str!("addons/coredns.yaml"),
+        ready: "dig +short +timeout=1 +tries=1 @10.96.0.10 kubernetes.default.svc.cluster.local |
+            grep -qx 10.96.0.1",
+    },
     // Pod networks
 
     // Load balancers
