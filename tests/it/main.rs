@@ -49,6 +49,7 @@ mod node_tools;
 mod node_units;
 mod node_words;
 mod one_file;
+mod pod_network;
 mod poor_hosts;
 mod sandbox_fabric;
 mod seed_commands;

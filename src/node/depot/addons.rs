@@ -35,7 +35,26 @@ pub const MANIFESTS: &[Manifest] = &[
             grep -qx 10.96.0.1",
     },
     // Pod networks
-
+    Manifest {
+        addon: "calico",
+        urls: &[
+            "raw.githubusercontent.com/projectcalico/calico/*/manifests/calico.yaml",
+            "docs.projectcalico.org/manifests/calico.yaml",
+        ],
+        text: include_str!("addons/calico.yaml"),
+        ready: "",
+    },
+    Manifest {
+        addon: "flannel",
+        urls: &[
+            "github.com/flannel-io/flannel/releases/latest/download/kube-flannel.yml",
+            "github.com/flannel-io/flannel/releases/download/*/kube-flannel.yml",
+            "raw.githubusercontent.com/flannel-io/flannel/*/Documentation/kube-flannel.yml",
+            "raw.githubusercontent.com/coreos/flannel/*/Documentation/kube-flannel.yml",
+        ],
+        text: include_str!("addons/flannel.yaml"),
+        ready: "for ip in $NODE_IPS; do ssh $ip test -f /run/flannel/subnet.env || exit; done",
+    },
     // Load balancers
     Manifest {
         addon: "load-balancer",

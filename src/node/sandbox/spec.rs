@@ -180,7 +180,8 @@ pub struct NodeSpec {
     pub units: Vec<String>,
     /// Extra entries for `/etc/hosts`, which always lists all nodes.
     pub hosts: Vec<(Ipv4Addr, Vec<String>)>,
-    /// Networks behind other nodes, each with that node's address.
+    /// Networks behind nodes, each with that node's address. A route via this node itself is added
+    /// on the fabric's bridge instead.
     #[serde(default)]
     pub routes: Vec<(Subnet, Ipv4Addr)>,
 }

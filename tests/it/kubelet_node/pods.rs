@@ -14,12 +14,8 @@ fn quote(text: &str) -> String {
     format!("'{}'", text.replace('\'', r"'\''"))
 }
 
-fn run(table: &str) {
-    run_on("workers = 1", table);
-}
-
-/// `shape` is the contents of `[cluster]`.
-pub fn run_on(shape: &str, table: &str) {
+/// A script that runs a table, and prints the rows that fail.
+pub fn script(table: &str) -> String {
     let (mut manifests, mut rows) = (String::new(), String::new());
     for line in table
         .lines()
@@ -38,10 +34,19 @@ pub fn run_on(shape: &str, table: &str) {
         }
     }
     let functions = include_str!("pods.sh");
-    let script = format!(
-        "{functions}\necho '== rows'\n{{\n{manifests}}} | kubectl create -f - >/dev/null\n{rows}echo done; echo '== end'\n"
-    );
-    let text = on_cluster(shape, &script);
+    if !manifests.is_empty() {
+        manifests = format!("{{\n{manifests}}} | kubectl create -f - >/dev/null\n");
+    }
+    format!("{functions}\necho '== rows'\n{manifests}{rows}echo done; echo '== end'\n")
+}
+
+fn run(table: &str) {
+    run_on("workers = 1", table);
+}
+
+/// Runs a table on a new cluster; `shape` is the contents of its `[cluster]`.
+pub fn run_on(shape: &str, table: &str) {
+    let text = on_cluster(shape, &script(table));
     assert!(section(&text, "rows") == "done\n", "{text}");
 }
 

@@ -11,7 +11,7 @@ use super::Error;
 use crate::{cluster::Network, session::Session};
 
 /// The plugins of the package `kubernetes-cni` that kubedrill has.
-const PLUGINS: &[&str] = &["ptp"];
+const PLUGINS: &[&str] = &["host-local", "portmap", "ptp"];
 
 /// The Pod CIDR of the node with this index: what it would get if the nodes joined in order.
 fn pod_subnet(index: u8) -> Subnet {
@@ -43,7 +43,7 @@ pub fn install(nodes: &mut [NodeSpec], session: &Session, network: Network) -> R
         .zip(0..)
         .map(|(node, index)| (pod_subnet(index), node.address))
         .collect();
-    for (node, (subnet, address)) in nodes.iter_mut().zip(&routes) {
+    for (node, (subnet, _)) in nodes.iter_mut().zip(&routes) {
         node.applets.push("containerd".into());
         node.units.push("containerd.service".into());
         node.files.extend([
@@ -76,11 +76,7 @@ pub fn install(nodes: &mut [NodeSpec], session: &Session, network: Network) -> R
             let config = include_str!("ptp.conflist").replace("@SUBNET@", &subnet.to_string());
             node.files
                 .push(File::new("/etc/cni/net.d/10-ptp.conflist", config));
-            node.routes = routes
-                .iter()
-                .filter(|(_, other)| other != address)
-                .copied()
-                .collect();
+            node.routes.clone_from(&routes);
         }
     }
     Ok(())

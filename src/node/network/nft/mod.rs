@@ -266,14 +266,7 @@ pub struct Cidr {
 impl Cidr {
     /// Parses `10.0.0.0/8`, ignoring host bits. Returns `None` for anything else, including IPv6.
     pub fn parse(text: &str) -> Option<Self> {
-        let (address, prefix) = text.split_once('/')?;
-        let prefix = prefix.parse().ok().filter(|prefix| *prefix <= 32)?;
-        let mut cidr = Cidr {
-            network: address.parse().ok()?,
-            prefix,
-        };
-        cidr.network &= cidr.mask();
-        Some(cidr)
+        sandbox::Subnet::parse(text).map(Cidr::from)
     }
 
     /// The network that consists of one address.
@@ -294,6 +287,15 @@ impl Cidr {
 
     pub fn contains(self, address: Ipv4Addr) -> bool {
         address & self.mask() == self.network
+    }
+}
+
+impl From<sandbox::Subnet> for Cidr {
+    fn from(subnet: sandbox::Subnet) -> Self {
+        Cidr {
+            network: subnet.host(0),
+            prefix: subnet.prefix,
+        }
     }
 }
 

@@ -109,6 +109,15 @@ fn start(spec: &FabricSpec, ids: &IdMap, link: &Link) -> Result<Netlink> {
         .add_address(BRIDGE, spec.subnet.gateway(), spec.subnet.prefix)
         .context(what)?;
     netlink.up(BRIDGE).context(what)?;
+    for node in &spec.nodes {
+        for (subnet, gateway) in node
+            .routes
+            .iter()
+            .filter(|(_, gateway)| *gateway == node.address)
+        {
+            crate::replace_route(*subnet, *gateway).context("add a route in the fabric")?;
+        }
+    }
     // With forwarding on and no route out, connections to the internet fail at once instead of
     // timing out.
     let _ = fs::write("/proc/sys/net/ipv4/ip_forward", "1");

@@ -181,7 +181,8 @@ fn enter_own_namespaces(plan: &Plan<'_>, channel: &OwnedFd) -> Result<()> {
     netlink
         .add_default_route("eth0", plan.subnet.gateway())
         .context("give the node its default route")?;
-    for (subnet, gateway) in &plan.node.routes {
+    let routes = plan.node.routes.iter();
+    for (subnet, gateway) in routes.filter(|(_, gateway)| *gateway != plan.node.address) {
         netlink
             .add_route("eth0", subnet.host(0), subnet.prefix, Some(*gateway))
             .context("add a route on the node")?;
