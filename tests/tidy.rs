@@ -169,6 +169,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "etcd/wire",
             "kube/api",
             "kube/client",
+            "kube/streaming",
             "lab/format",
             "node/sandbox",
         ],

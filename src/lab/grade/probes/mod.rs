@@ -7,6 +7,7 @@ pub mod cold_database;
 pub mod command;
 pub mod connect;
 pub mod data_dir;
+pub mod field;
 pub mod file;
 pub mod flags;
 pub mod founders;
@@ -17,6 +18,7 @@ pub mod key;
 pub mod manifest;
 pub mod members;
 pub mod object;
+pub mod pods;
 pub mod process;
 pub mod restore_order;
 pub mod snapshot;
@@ -43,6 +45,7 @@ const PROBES: &[Kind] = &[
     Kind::of::<handover::HandoverProbe>(),
     Kind::of::<object::ObjectProbe>(),
     Kind::of::<connect::ConnectProbe>(),
+    Kind::of::<pods::PodsProbe>(),
     Kind::of::<file::FileProbe>(),
     Kind::of::<key::KeyProbe>(),
     Kind::of::<certificate::CertificateProbe>(),
