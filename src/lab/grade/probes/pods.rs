@@ -25,7 +25,8 @@ const KINDS: [&str; 6] = [
     "Job",
 ];
 
-/// Checks each Pod of a workload. There must be at least one; terminating Pods don't count.
+/// Checks each Pod of a workload. There must be at least one; terminating Pods don't count, nor
+/// do a workload's failed Pods.
 #[derive(Debug, Deserialize, JsonSchema)]
 pub struct PodsProbe {
     /// A workload or a single Pod, such as `deploy/web` or `pod/db-0`.
@@ -161,7 +162,7 @@ pub fn require_workload(table: &Table<'_>, key: &str, reference: &str) {
     }
 }
 
-/// The Pods of `kind/name` that aren't terminating. Fails if there are none.
+/// The Pods of `kind/name` that count for [`PodsProbe`]. Fails if there are none.
 pub async fn find(scene: &Scene<'_>, namespace: &str, reference: &str) -> Result<Vec<Value>> {
     let place = object::place(namespace, reference);
     let owner = object::get(scene, namespace, reference).await?;
@@ -171,14 +172,26 @@ pub async fn find(scene: &Scene<'_>, namespace: &str, reference: &str) -> Result
         let selector = selector_text(&owner["spec"]["selector"]);
         let target = Target::new(PODS.path(namespace, "")).with("labelSelector", &selector);
         match scene.api.get(&target.finish()).await {
-            Ok(Found::Object(pods)) => list(&pods, "items").to_vec(),
+            Ok(Found::Object(pods)) => {
+                // Evicted and rejected Pods stay around after they have been replaced.
+                let counts = |pod: &&Value| text(pod, "status.phase") != "Failed";
+                list(&pods, "items")
+                    .iter()
+                    .filter(counts)
+                    .cloned()
+                    .collect()
+            }
             Ok(Found::Missing) => Vec::new(),
             Err(reason) => return Err(Outcome::could_not_look(place, reason)),
         }
     };
     pods.retain(|pod| !deleting(pod));
     match pods.is_empty() {
-        true => Err(Outcome::failed(place, "no Pods", "at least one")),
+        true => Err(Outcome::failed(
+            place,
+            "no Pods, or only failed ones",
+            "a Pod",
+        )),
         false => Ok(pods),
     }
 }
