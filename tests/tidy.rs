@@ -200,6 +200,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "etcd/wire",
             "kube/api",
             "kube/client",
+            "kube/streaming",
             "lab/format",
             "node/sandbox",
         ],
