@@ -52,6 +52,7 @@ spec:
     metadata: {labels: *labels}
     spec:
       serviceAccountName: ingress-nginx
+      priorityClassName: system-cluster-critical
       # For labs without a worker.
       tolerations: [{key: node-role.kubernetes.io/control-plane, effect: NoSchedule}]
       containers:
@@ -65,7 +66,6 @@ spec:
         ports: [{name: http, containerPort: 80}, {name: https, containerPort: 443}]
         readinessProbe:
           httpGet: {path: /healthz, port: 10254}
-          initialDelaySeconds: 10
 ---
 apiVersion: networking.k8s.io/v1
 kind: IngressClass

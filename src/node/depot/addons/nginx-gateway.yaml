@@ -53,6 +53,7 @@ spec:
     metadata: {labels: *labels}
     spec:
       serviceAccountName: nginx-gateway
+      priorityClassName: system-cluster-critical
       # For labs without a worker.
       tolerations: [{key: node-role.kubernetes.io/control-plane, effect: NoSchedule}]
       containers:
@@ -63,7 +64,6 @@ spec:
         - --service=nginx-gateway/nginx-gateway
         readinessProbe:
           httpGet: {path: /readyz, port: 8081}
-          initialDelaySeconds: 10
 ---
 apiVersion: gateway.networking.k8s.io/v1
 kind: GatewayClass
