@@ -135,6 +135,9 @@ pub struct Cluster {
     /// `load-balancer`.
     #[schemars(with = "Vec<Addon>")]
     pub addons: Addons,
+    /// Whether kube-proxy and CoreDNS are installed. `false` is like
+    /// `kubeadm init --skip-phases=addon`, and excludes `network` and `addons`.
+    pub system_addons: bool,
     /// Whether the lab sets `network` or `addons`.
     #[serde(skip)]
     pub awaits_addons: bool,
@@ -153,6 +156,7 @@ impl Default for Cluster {
             keep_history: false,
             network: Network::Ptp,
             addons: Addons::default(),
+            system_addons: true,
             awaits_addons: false,
         }
     }
@@ -254,6 +258,10 @@ impl Cluster {
             self.awaits_addons = true;
         }
         let error = |key, message, label| table.error(key, "lab::cluster", message, label);
+        if self.awaits_addons && !self.system_addons {
+            let label = "expected true, or neither `network` nor `addons`";
+            error("system_addons", "add-ons require kube-proxy", label);
+        }
         if self.etcd + self.spare > MAX_ETCD_MACHINES {
             let label = "expected `etcd` and `spare` to add up to at most 7";
             error("spare", "too many etcd machines", label);

@@ -48,7 +48,7 @@ pub fn steps(cluster: Cluster, api: Ipv4Addr) -> Vec<Step> {
     let system: Vec<String> = system
         .map(|manifest| render(manifest, cluster, api))
         .collect();
-    if !system.is_empty() {
+    if cluster.system_addons {
         steps.push(Step {
             name: format!("installing {}", SYSTEM.join(" and ")),
             script: "kubectl create --field-manager=kubeadm -f - >/dev/null".into(),
