@@ -83,7 +83,10 @@ pub(super) fn set_up(uses: &[Directive], site: &mut Site, shared: &mut Shared) -
         Some(path) => Config::from_kubeconfig(path.as_ref(), AGENT),
         None => Config::in_cluster(AGENT),
     };
-    let client = Client::new(config.map_err(|error| error.to_string())?);
+    let mut config = config.map_err(|error| error.to_string())?;
+    // An attempt that starts before kube-proxy has written its rules never gets an answer.
+    config.dialer.timeout = Duration::from_millis(500);
+    let client = Client::new(config);
     for store in cluster.stores() {
         let serial = cluster.serial.clone();
         store.on_change(move |_, _| serial.store(component::now() as u32, Ordering::Relaxed));
