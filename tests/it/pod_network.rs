@@ -112,7 +112,8 @@ fn labs_reach_neither_each_other_nor_the_host() {
 
 #[test]
 fn an_ordinary_user_too() {
-    again_as_an_ordinary_user(module_path!(), &[]);
+    // The other two tests already run Calico and Flannel.
+    again_as_an_ordinary_user(module_path!(), &["from_their_urls"]);
 }
 
 mod built_referees {
