@@ -34,9 +34,15 @@ impl fmt::Debug for Current {
 
 impl ResolvesServerCert for Current {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<KeyPair> {
-        self.get()
-            .certificate(hello.server_name().unwrap_or_default())
-            .cloned()
+        let (port, name) = (self.get(), hello.server_name().unwrap_or_default());
+        let certificate = port.certificate(name).cloned();
+        if certificate.is_none() {
+            go::klog::warning(&format!(
+                "No listener on port {} matches the TLS server name {name:?}",
+                port.number
+            ));
+        }
+        certificate
     }
 }
 

@@ -42,7 +42,10 @@ impl Conditions<'_> {
     }
 
     pub fn problem(&mut self, name: &str, status: bool, problem: &Problem) -> Value {
-        self.plan.warn(self.kind, self.object, &problem.message);
+        // Every new Gateway is pending for a moment.
+        if problem.reason != "Pending" {
+            self.plan.warn(self.kind, self.object, &problem.message);
+        }
         self.condition(name, status, problem.reason, &problem.message)
     }
 

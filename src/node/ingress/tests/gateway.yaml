@@ -217,4 +217,3 @@ case: no address until the controller's Pod is ready
 objects: [{EndpointSlice: system/c}]
 fields: |
   Gateway app/gw /status -> Accepted Programmed=False/Pending
-warnings: [Waiting for an address]
