@@ -76,11 +76,11 @@ fn endpoint(pod: &Value, service: &Value, node: &Value) -> Value {
     let zone = object::label(node, "topology.kubernetes.io/zone");
     if !zone.is_empty() {
         endpoint["zone"] = zone.into();
-        if !distribution.is_empty() {
+        if ready && !distribution.is_empty() {
             endpoint["hints"]["forZones"] = json!([{"name": zone}]);
         }
     }
-    if distribution == "PreferSameNode" && !node.is_null() {
+    if ready && distribution == "PreferSameNode" && !node.is_null() {
         endpoint["hints"]["forNodes"] = json!([{"name": object::name(node)}]);
     }
     endpoint
