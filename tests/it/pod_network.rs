@@ -12,15 +12,15 @@ use crate::kubelet_node::pods::{run_on, script};
 use crate::support::{Home, Host, Running, UNTIL_OK, again_as_an_ordinary_user, run};
 
 /// A running lab, which ends when it is dropped.
-struct Lab {
-    fabric: Fabric,
+pub struct Lab {
+    pub fabric: Fabric,
     _shell: Running,
     _home: Home,
 }
 
 impl Lab {
     /// `shape` is the contents of `[cluster]`.
-    fn start(shape: &str) -> Self {
+    pub fn start(shape: &str) -> Self {
         let home = Home::new();
         let mut shell = Running::start(
             home.kubedrill(["start", "--discard"])

@@ -3,11 +3,12 @@
 
 use std::fs::File;
 
-use sandbox::{Exec, Fabric};
+use sandbox::Exec;
 use testkit::{Transcript, built};
 
 use crate::kubelet_node::{on_cluster, pods::run_on, section};
-use crate::support::{Home, Running, UNTIL_OK, run};
+use crate::pod_network::Lab;
+use crate::support::{UNTIL_OK, run};
 
 /// Shell functions that create Services with hand-written EndpointSlices.
 const OBJECTS: &str = include_str!("services/objects.sh");
@@ -22,17 +23,9 @@ fn traffic_reaches_the_right_pods() {
 
 /// Runs `reference.sh` with Google's kube-proxy and Debian's nft, or with ours.
 fn transcript(is_reference: bool) -> Transcript {
-    let home = Home::new();
-    let mut shell = Running::start(
-        home.kubedrill(["start", "--discard"])
-            .arg(home.bare_lab("workers = 0\nnetwork = 'none'")),
-    );
-    shell.await_text("Ready after");
-    let fabric = Fabric::attach(&home.sessions().join("bare/fabric"))
-        .expect("its state")
-        .expect("it runs");
+    let lab = Lab::start("workers = 0\nnetwork = 'none'");
     let bash = |script: &str| {
-        fabric
+        lab.fabric
             .command("controlplane", &Exec::bash(script))
             .expect("a node")
     };
@@ -69,6 +62,6 @@ fn rules_and_errors_match_the_reference() {
 #[ignore = "needs Debian 12's nftables"]
 fn nft_prints_what_debians_does() {
     let script = [OBJECTS, include_str!("services/nft.sh")].concat();
-    let text = on_cluster("workers = 0\nnetwork = 'ptp'", &script);
+    let text = on_cluster("workers = 0\nnetwork = 'calico'", &script);
     assert!(section(&text, "differences") == "none\n", "{text}");
 }

@@ -2,7 +2,16 @@
 cd /root
 every_kind_of_service
 until_ok 'nft list ruleset | grep service-.*default/kubernetes'
-pkill -STOP -x kube-proxy
+kubectl -n kube-system create -f - >/dev/null <<'END'
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: sample}
+spec:
+  ingress: [{from: [{podSelector: {}}], ports: [{port: dns, protocol: UDP}, {port: 80, endPort: 90}]}]
+  egress: [{to: [{ipBlock: {cidr: 0.0.0.0/0, except: [192.0.2.0/25]}}], ports: [{port: 1}, {protocol: SCTP}]}]
+END
+until_ok 'nft list ruleset | grep 80-90'
+pkill -STOP 'kube-proxy|calico-node'
 
 answer() { "$@" 2>&1; echo "exit $?"; }
 echo '== differences'
