@@ -137,7 +137,10 @@ impl<'a> Decompiler<'a> {
             "lookup" => match self.key(at(lookup::FROM), at(lookup::SET), sets)? {
                 (key, map) if at(lookup::TO).exists() => format!("{key} vmap {map}"),
                 (key, set) if at(lookup::FLAGS).number() != 0 => format!("{key} != {set}"),
-                (key, set) => format!("{key} {set}"),
+                (key, set) => match key.strip_suffix("th dport") {
+                    Some(start) => format!("{start}{} dport {set}", self.take_protocol()),
+                    None => format!("{key} {set}"),
+                },
             },
             "dynset" if at(dynset::OPERATION).number() == dynset::UPDATE => {
                 let (key, set) = self.key(at(dynset::FROM), at(dynset::SET), sets)?;
@@ -208,16 +211,20 @@ impl<'a> Decompiler<'a> {
         {
             return format!("{}-{port}", first.replace(">= ", ""));
         }
+        format!("{} dport {symbol}{port}", self.take_protocol())
+    }
+
+    /// Removes an earlier protocol match, and returns the name of the transport header.
+    fn take_protocol(&mut self) -> String {
         const PROTOCOL: &str = "meta l4proto ";
-        let header = match self
+        match self
             .statements
             .iter()
             .position(|text| text.starts_with(PROTOCOL))
         {
             Some(index) => self.statements.remove(index).split_off(PROTOCOL.len()),
             None => "th".into(),
-        };
-        format!("{header} dport {symbol}{port}")
+        }
     }
 }
 
