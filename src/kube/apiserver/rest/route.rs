@@ -246,6 +246,7 @@ async fn dispatch(context: &Context, request: &mut Request<Incoming>) -> Answer 
                 && request.method() != Method::GET
             {
                 // The change then applies to the very next request. Failures are retried in the background.
+                let _ = Box::pin(context.app.fresh(resource)).await;
                 let _ = Box::pin(crate::definitions::sync(&context.app)).await;
             }
             Ok(response)
