@@ -34,6 +34,8 @@ fn applet(name: &OsStr) -> Option<Applet> {
         "kubelet" => kubelet::run_kubelet,
         "kernel-features" => network::run_kernel_features,
         "load-balancer" => network::run_load_balancer,
+        "ip" => network::run_ip,
+        "ss" => network::run_ss,
         "nft" => network::run_nft,
         "calico" | "flannel" | "host-local" | "portmap" | "ptp" => network::run_plugin,
         "calico-node" => network::run_calico_node,

@@ -53,6 +53,8 @@ const APPLETS: &[&str] = &[
     "journalctl",
     "hostnamectl",
     "timedatectl",
+    "ip",
+    "ss",
     "nft",
     "sudo",
     "su",
