@@ -2,12 +2,17 @@
 
 use std::fs::{self, File};
 use std::io::{self, Read as _};
-use std::os::fd::AsFd as _;
+use std::net::Ipv4Addr;
+use std::os::fd::{AsFd as _, AsRawFd as _, OwnedFd};
+use std::os::unix::net::UnixStream;
 
-use nix::sched::{CloneFlags, setns};
+use nix::sched::{CloneFlags, setns, unshare};
+use nix::sys::socket::{AddressFamily, SockFlag, SockType, UnixAddr, connect, socket};
 
 use super::Fabric;
+use crate::container::PodLink;
 use crate::error::{Context as _, Error, Result};
+use crate::node::path_of;
 use crate::process::Process;
 use crate::sys;
 
@@ -18,7 +23,7 @@ const LIMIT_BYTES: u64 = 1 << 16;
 /// namespace, without any names.
 #[derive(Debug, Default)]
 pub struct NetworkView {
-    namespace: Option<File>,
+    namespace: Option<OwnedFd>,
     /// The text of `/etc/hosts`; empty if there is none.
     pub hosts: String,
     /// The text of `/etc/resolv.conf`; empty if there is none.
@@ -31,7 +36,7 @@ impl NetworkView {
         let open = || -> io::Result<Self> {
             let root = File::open(format!("/proc/{}/root", process.pid))?;
             Ok(Self {
-                namespace: Some(File::open(format!("/proc/{}/ns/net", process.pid))?),
+                namespace: Some(File::open(format!("/proc/{}/ns/net", process.pid))?.into()),
                 hosts: read(&root, "/etc/hosts")?,
                 resolv_conf: read(&root, "/etc/resolv.conf")?,
             })
@@ -85,6 +90,54 @@ impl Fabric {
         let down = || Error::NodeDown(node.to_owned());
         let init = self.entry(&self.state()?, node)?.init.ok_or_else(down)?;
         NetworkView::of(init)?.ok_or_else(down)
+    }
+
+    /// A new namespace that `link` connects to `node` like a Pod's. The kernel removes the link
+    /// shortly after the result is dropped.
+    ///
+    /// # Errors
+    /// The node is down, or the name or the address is in use.
+    pub fn guest_network(
+        &self,
+        node: &str,
+        link: &str,
+        address: Ipv4Addr,
+        gateway: Ipv4Addr,
+    ) -> Result<NetworkView> {
+        let node = self.node_network(node)?;
+        let namespace = node.run(&|| -> io::Result<OwnedFd> {
+            unshare(CloneFlags::CLONE_NEWNET)?;
+            Ok(File::open("/proc/thread-self/ns/net")?.into())
+        })?;
+        let namespace = namespace.context("create a network namespace")?;
+        node.run(&|| {
+            PodLink(link.into()).wire(path_of(&namespace).as_ref(), "eth0", address, gateway)
+        })??;
+        Ok(NetworkView {
+            namespace: Some(namespace),
+            ..NetworkView::default()
+        })
+    }
+
+    /// Connects to a Unix socket on a running node. Links can't lead out of the node.
+    pub fn connect_in_node(&self, node: &str, path: &str) -> io::Result<UnixStream> {
+        let entry = self
+            .state()
+            .and_then(|state| Ok(self.entry(&state, node)?.init));
+        let init = entry
+            .map_err(io::Error::other)?
+            .ok_or(io::ErrorKind::NotFound)?;
+        let root = File::open(format!("/proc/{}/root", init.pid))?;
+        if !init.is_alive() {
+            return Err(io::ErrorKind::NotFound.into());
+        }
+        let file = sys::open_in_root(root.as_fd(), path.as_ref(), libc::O_PATH)?;
+        // A blocking connect would wait forever for a listener whose backlog is full.
+        let flags = SockFlag::SOCK_CLOEXEC | SockFlag::SOCK_NONBLOCK;
+        let stream = UnixStream::from(socket(AddressFamily::Unix, SockType::Stream, flags, None)?);
+        connect(stream.as_raw_fd(), &UnixAddr::new(&path_of(&file))?)?;
+        stream.set_nonblocking(false)?;
+        Ok(stream)
     }
 
     /// The network as a container on `node` sees it; `None` if no container matches. `has_mount`

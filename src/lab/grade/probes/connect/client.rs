@@ -15,7 +15,10 @@ use super::resolve::{self, Lookup};
 
 /// Between veth pairs, the kernel completes a TCP handshake without scheduling any process, so this
 /// is ample even under load.
-const CONNECT_TIMEOUT: Duration = Duration::from_millis(150);
+const DROP_TIMEOUT: Duration = Duration::from_millis(150);
+/// Covers one retransmission. A Service without endpoints refuses by ICMP, which the kernel limits
+/// to one message a second.
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(1300);
 /// The limit for anything that the server's process has to do.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 const BODY_BYTES: usize = 1 << 20;
@@ -106,7 +109,11 @@ pub fn observe(
             Err(error) => classify(error, address),
         };
     }
-    let mut stream = match TcpStream::connect_timeout(&address, CONNECT_TIMEOUT) {
+    let timeout = match probe.expect {
+        Expect::Dropped => DROP_TIMEOUT,
+        _ => CONNECT_TIMEOUT,
+    };
+    let mut stream = match TcpStream::connect_timeout(&address, timeout) {
         Ok(stream) => Limited(stream, Instant::now() + RESPONSE_TIMEOUT),
         Err(error) => return classify(error, address),
     };

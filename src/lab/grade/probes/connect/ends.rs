@@ -1,6 +1,6 @@
 //! Finds the clients and the addresses that a check names.
 
-use std::net::SocketAddr;
+use std::{net::SocketAddr, os::unix::net::UnixStream};
 
 use kube_api::object::{at, deleting, int, list, name, namespace, text, uid};
 use kube_api::{resources, selector::LabelSelector};
@@ -17,15 +17,24 @@ use crate::{
 pub struct Source {
     pub label: String,
     pub network: NetworkView,
+    /// Calico knows a guest for as long as these connections are open.
+    pub _registrations: Vec<UnixStream>,
 }
 
 impl Source {
+    fn new(label: &str, network: NetworkView) -> Self {
+        Self {
+            label: label.into(),
+            network,
+            _registrations: Vec::new(),
+        }
+    }
+
     pub fn node(scene: &Scene<'_>, name: &str) -> Result<Self> {
-        let network = scene.node.fabric.node_network(name);
-        Ok(Self {
-            label: name.to_owned(),
-            network: network.map_err(|error| Outcome::could_not_look(name, error.to_string()))?,
-        })
+        match scene.node.fabric.node_network(name) {
+            Ok(network) => Ok(Self::new(name, network)),
+            Err(error) => Err(Outcome::could_not_look(name, error.to_string())),
+        }
     }
 
     fn pod(scene: &Scene<'_>, pod: &Value) -> Result<Self> {
@@ -47,7 +56,7 @@ impl Source {
             .fabric
             .container_network(text(pod, "spec.nodeName"), &has_mount)
         {
-            Ok(Some(network)) => Ok(Self { label, network }),
+            Ok(Some(network)) => Ok(Self::new(&label, network)),
             Ok(None) => Err(Outcome::could_not_look(
                 label,
                 "its processes were not found",
@@ -118,14 +127,14 @@ pub async fn pods(scene: &Scene<'_>, namespace: &str, selector: &str) -> Result<
     Ok(pods)
 }
 
-/// At least one client.
+/// At least one client, for a check without `from_labels`.
 pub async fn sources(scene: &Scene<'_>, probe: &ConnectProbe) -> Result<Vec<Source>> {
     let namespace = probe.source_namespace();
     if probe.from_outside {
-        Ok(vec![Source {
-            label: "outside the cluster".into(),
-            network: NetworkView::default(),
-        }])
+        Ok(vec![Source::new(
+            "outside the cluster",
+            NetworkView::default(),
+        )])
     } else if probe.from_pods.is_empty() {
         Ok(vec![Source::node(scene, scene.node.name)?])
     } else {

@@ -34,7 +34,11 @@ pub struct ConnectProbe {
     /// Connects from every Pod that this label selector matches; there must be at least one.
     #[serde(default)]
     pub from_pods: String,
-    /// The namespace of `from_pods`. Defaults to `namespace`.
+    /// Connects as a new Pod on the check's node would with these labels, such as
+    /// `app=web,tier=front`. No Pod is created in the API.
+    #[serde(default)]
+    pub from_labels: String,
+    /// The namespace of `from_pods` or `from_labels`. Defaults to `namespace`.
     #[serde(default)]
     pub from_namespace: String,
     /// Connects from the nodes' router, which is outside the cluster and resolves no names.
@@ -159,7 +163,7 @@ impl ConnectProbe {
 
 pub fn validate(probe: &ConnectProbe, table: &Table<'_>, cluster: Cluster) {
     for group in [
-        &["from_pods", "from_outside"][..],
+        &["from_pods", "from_labels", "from_outside"][..],
         &["to_pods", "to_service"],
     ] {
         let given: Vec<_> = group.iter().filter(|key| table.has(key)).collect();
@@ -176,13 +180,19 @@ pub fn validate(probe: &ConnectProbe, table: &Table<'_>, cluster: Cluster) {
         ("to_pods", &probe.to_pods),
         ("to_service", &probe.to_service),
         ("from_pods", &probe.from_pods),
+        ("from_labels", &probe.from_labels),
     ] {
         if !table.has(key) {
             continue;
         }
         cluster.require_kubernetes(table, key);
+        let is_label = |label: &str| label.matches('=').count() == 1 && !label.contains('!');
         let (is_valid, label) = match key {
             "to_service" => (!value.contains(['=', '/']), "expected a Service's name"),
+            "from_labels" => (
+                value.split(',').all(is_label),
+                "expected labels, as in app=web",
+            ),
             _ => (true, "expected a label selector, as in app=web"),
         };
         if !is_valid || value.is_empty() || LabelSelector::parse(value).is_err() {
@@ -222,7 +232,7 @@ pub fn validate(probe: &ConnectProbe, table: &Table<'_>, cluster: Cluster) {
 /// A key that is silently ignored would make a check weaker than it looks.
 fn reject_ineffective_keys(probe: &ConnectProbe, scheme: Scheme, table: &Table<'_>) {
     let is_http = matches!(scheme, Scheme::Http | Scheme::Https);
-    let has_source_pod = table.has("from_pods");
+    let has_source_pod = table.has("from_pods") || table.has("from_labels");
     let can_happen = match probe.expect {
         Expect::Answers => true,
         Expect::Refused | Expect::Dropped => scheme != Scheme::Dns,
@@ -257,7 +267,11 @@ fn reject_ineffective_keys(probe: &ConnectProbe, scheme: Scheme, table: &Table<'
             "`expect = \"answers\"`",
         ),
         ("via", table.has("to_service"), "`to_service`"),
-        ("from_namespace", has_source_pod, "`from_pods`"),
+        (
+            "from_namespace",
+            has_source_pod,
+            "`from_pods` or `from_labels`",
+        ),
     ] {
         for key in keys.split(' ').filter(|key| !applies && table.has(key)) {
             table.error(

@@ -3,6 +3,7 @@
 
 mod client;
 mod ends;
+mod guest;
 mod keys;
 mod resolve;
 
@@ -47,8 +48,12 @@ impl Probe for ConnectProbe {
 
     async fn check(&self, scene: &Scene<'_>) -> Result {
         let url = Url::parse(&self.connect).ok_or_else(|| self.blind("invalid URL"))?;
+        guest::await_policies(scene)?;
         let try_all = async || {
-            let sources = ends::sources(scene, self).await?;
+            let sources = match self.from_labels.as_str() {
+                "" => ends::sources(scene, self).await?,
+                _ => vec![guest::create(scene, self).await?],
+            };
             let targets = ends::targets(scene, self, url.port).await?;
             let mut found = String::new();
             for source in &sources {
@@ -88,8 +93,8 @@ impl ConnectProbe {
     ) -> Result<String> {
         let place = format!("{}{} from {}", self.connect, target.label, source.label);
         let mut seen = self.observe(url, source, target.address)?;
-        if let Seen::Silence(address) = seen {
-            if self.expect == Expect::Dropped && !self.is_alive(scene, url, address)? {
+        if let (Expect::Dropped, &Seen::Silence(address)) = (self.expect, &seen) {
+            if !self.is_alive(scene, url, address)? {
                 let found = format!("{address} doesn't answer any node either");
                 return Err(Outcome::failed(
                     place,
@@ -130,7 +135,12 @@ impl ConnectProbe {
             return Err(self.blind("no node could be entered"));
         }
         // Workers come last by name, and run most Pods.
-        for node in (0..CONTROL_ATTEMPTS).flat_map(|_| nodes.iter().rev()) {
+        let attempts = if self.to_pods.is_empty() {
+            CONTROL_ATTEMPTS
+        } else {
+            1
+        };
+        for node in (0..attempts).flat_map(|_| nodes.iter().rev()) {
             if let Seen::Answer(_) = self.observe(url, node, Some(address))? {
                 return Ok(true);
             }
