@@ -21,7 +21,6 @@ fn applet(name: &OsStr) -> Option<Applet> {
         "containerd" => runtime::run,
         "coredns" | "dig" | "host" | "nslookup" => dns::run,
         "crictl" => crictl::run,
-        "curl" => depot::run_curl,
         "etcd" => |args| in_etcd_line(etcd, args),
         "etcdctl" => |args| in_etcd_line(etcd_ctl::run_etcdctl, args),
         "etcdutl" => |args| in_etcd_line(etcd_ctl::run_etcdutl, args),
@@ -51,7 +50,6 @@ fn applet(name: &OsStr) -> Option<Applet> {
         "ps" => sandbox::run_ps,
         "scp" => sandbox::run_scp,
         "ssh" => sandbox::run_ssh,
-        "wget" => depot::run_wget,
         "su" => sandbox::run_su,
         "reboot" | "poweroff" | "halt" | "shutdown" => sandbox::run_power,
         "sandbox-fabric" | "sandbox-init" | "sandbox-enter" | "sandbox-container" => {

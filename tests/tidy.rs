@@ -107,7 +107,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         "node/image",
         &["base/go", "base/etcd_line", "base/net", "kube/api"],
     ),
-    ("node/applets", &["base/go", "base/net"]),
+    ("node/applets", &["base/go", "base/net", "node/depot"]),
     ("node/depot", &["base/etcd_line"]),
     ("node/sandbox", &[]),
     (

@@ -37,7 +37,9 @@ fn transcript(script: &str, is_ours: bool) -> Transcript {
         };
         symlink(target, dir.join("bin").join(name)).unwrap();
     }
-    if !is_ours {
+    if is_ours {
+        bash.env("CLIENTS", program());
+    } else {
         bash.env(
             "MODULES",
             testkit::built::reference("debian/root/usr/lib/apache2/modules"),
@@ -162,6 +164,11 @@ fn redis_answers_like_the_real_one() {
 #[test]
 fn tools_answer_like_the_real_ones() {
     compare("tools", include_str!("image_applets/tools.sh"));
+}
+
+#[test]
+fn curl_and_wget_answer_like_the_real_ones() {
+    compare("download", include_str!("image_applets/download.sh"));
 }
 
 #[test]

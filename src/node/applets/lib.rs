@@ -7,6 +7,7 @@
 mod busybox;
 mod databases;
 mod demos;
+mod download;
 mod getopt;
 mod httpd;
 mod netcat;
@@ -28,6 +29,7 @@ type Applet = fn(&[String]) -> Outcome;
 fn find(name: &str) -> Option<Applet> {
     Some(match name {
         "busybox" => busybox::run,
+        "curl" => download::curl::run,
         "echoserver" => demos::echoserver,
         "hpa-example" => demos::hpa_example,
         "http-echo" => demos::http_echo,
@@ -44,6 +46,7 @@ fn find(name: &str) -> Option<Applet> {
         "redis-cli" => redis::cli::run,
         "redis-server" => redis::run,
         "stress" => stress::run,
+        "wget" => download::wget::run,
         _ => return None,
     })
 }

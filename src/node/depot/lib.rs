@@ -1,8 +1,7 @@
 //! What a node can download without internet access: the package `etcd-client`, etcd's release
 //! archives and the manifests of add-ons.
 //!
-//! The applets `apt`, `apt-get`, `apt-cache`, `wget` and `curl` generate them on demand from the
-//! lab's own programs. Anything else fails as it would with the real tools.
+//! They are generated on demand, for the applets `apt`, `apt-get` and `apt-cache` and for [`download`].
 //!
 //! This crate opens no sockets, and knows nothing about namespaces, labs or grading.
 #![forbid(unsafe_code)]
@@ -10,16 +9,15 @@
 pub mod addons;
 mod apt;
 mod archive;
-mod curl;
 mod release;
-mod wget;
 
 use std::{
     ffi::OsString,
-    os::unix::process::CommandExt as _,
     path::{Path, PathBuf},
-    process::{Command, ExitCode},
+    process::ExitCode,
 };
+
+pub use release::{Answer, Asset};
 
 /// The directory of this program on a node. Replacement binaries (`--etcd`…) are in its `bin`.
 const LIBRARY: &str = "/usr/local/lib/kubedrill";
@@ -29,14 +27,12 @@ pub fn run_apt(args: Vec<OsString>) -> ExitCode {
     in_a_node(args, |words| apt::run(&words, Path::new("/")))
 }
 
-/// The applet `wget`.
-pub fn run_wget(args: Vec<OsString>) -> ExitCode {
-    in_a_node(args, |words| wget::run(&words))
-}
-
-/// The applet `curl`.
-pub fn run_curl(args: Vec<OsString>) -> ExitCode {
-    in_a_node(args, |words| curl::run(&words))
+/// What `curl` and `wget` get from a URL. Outside a lab, every URL is foreign.
+pub fn download(url: &str) -> Answer {
+    match is_node() {
+        true => release::look_up(url, release::machine()),
+        false => Answer::Foreign,
+    }
 }
 
 /// The manifest at a URL, for `kubectl -f`. `None` outside a lab, where it would be mistaken for
@@ -83,23 +79,4 @@ fn launcher(name: &str, line: etcd_line::Line) -> Option<String> {
             program.display()
         )
     })
-}
-
-/// Executes the host's tool of that name. Returns an exit status only if that fails.
-fn become_the_hosts(name: &str, words: &[String]) -> u8 {
-    for dir in ["/usr/bin", "/bin"] {
-        let path = Path::new(dir).join(name);
-        if path.exists() {
-            let error = Command::new(&path)
-                .args(words.get(1..).unwrap_or_default())
-                .exec();
-            eprintln!("{name}: {error}");
-            return 126;
-        }
-    }
-    eprintln!(
-        "{name}: {name} is not installed on the host; without it, nodes can only download etcd \
-         releases"
-    );
-    127
 }
