@@ -4,6 +4,7 @@
 mod apiserver_conformance;
 mod apiserver_kubectl;
 mod book_commands;
+mod container_escapes;
 mod container_runtime;
 mod control_plane_behaviour;
 mod etcd_auth;

@@ -7,6 +7,7 @@
 //! All code that forks or enters a namespace lives here. This crate knows nothing about Kubernetes
 //! or labs.
 
+mod cgroup;
 mod confine;
 mod enter;
 mod error;

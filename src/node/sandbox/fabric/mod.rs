@@ -25,7 +25,7 @@ use crate::error::{Context as _, Error, Preflight, Result};
 use crate::ids::IdMap;
 use crate::process::Process;
 use crate::spec::{Exec, FabricSpec, File};
-use crate::sys;
+use crate::{cgroup, sys};
 
 pub use look::Holder;
 pub use network::NetworkView;
@@ -84,8 +84,8 @@ impl Fabric {
             .arg("sandbox-fabric")
             .arg(&spec.session_dir)
             .env_clear()
-            // Needed to find newuidmap.
-            .envs(std::env::var_os("PATH").map(|path| ("PATH", path)))
+            // PATH is needed to find newuidmap and busctl.
+            .envs(std::env::vars_os().filter(|(name, _)| name == "PATH" || name == cgroup::SWITCH))
             .current_dir("/")
             .stdin(Stdio::from(OwnedFd::from(theirs)))
             .stdout(Stdio::null())

@@ -161,7 +161,7 @@ fn lacking() -> Vec<String> {
 }
 
 /// The binary that provides an applet on a node.
-pub(crate) fn applet_target(name: &str) -> PathBuf {
+fn applet_target(name: &str) -> PathBuf {
     let foreign = Path::new(LIBRARY).join("bin").join(name);
     if foreign.exists() {
         foreign
@@ -171,7 +171,7 @@ pub(crate) fn applet_target(name: &str) -> PathBuf {
 }
 
 /// Atomically creates or replaces a file under this process's root.
-pub(crate) fn put(file: &File) -> Result<()> {
+pub(super) fn put(file: &File) -> Result<()> {
     let what = || format!("write {}", file.path.display());
     if !file.path.is_absolute() {
         return Err(Error::Spec(format!(
