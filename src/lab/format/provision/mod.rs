@@ -180,7 +180,7 @@ pub fn nodes(
             .extend(kubelet_files(&pki, name, *address, api, false)?);
         fabric.nodes.push(node);
     }
-    runtime::install(&mut fabric.nodes, session)?;
+    runtime::install(&mut fabric.nodes, session);
     let has_users = sandbox::maps_users();
     let etcd_uid = match has_users {
         true => etcd_node::free_uid(&host_file("/etc/passwd"), &host_file("/etc/group")),

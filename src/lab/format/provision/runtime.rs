@@ -1,13 +1,9 @@
 //! The container runtime and the Pod network of Kubernetes nodes.
 
 use std::net::Ipv4Addr;
-use std::os::unix::fs::PermissionsExt as _;
-use std::path::Path;
-use std::{fs, io};
 
 use sandbox::{File, HostBind, NodeSpec, Subnet};
 
-use super::Error;
 use crate::session::Session;
 
 /// The Pod CIDR that the kubelet at this address registers.
@@ -18,22 +14,9 @@ fn pod_subnet(node: Ipv4Addr) -> Subnet {
     }
 }
 
-/// Creates an empty image store that nodes can read, whatever the umask.
-fn create_store(dir: &Path) -> io::Result<()> {
-    if dir.is_dir() {
-        return Ok(());
-    }
-    fs::create_dir_all(dir)?;
-    fs::set_permissions(dir, fs::Permissions::from_mode(0o755))
-}
-
 /// Gives each node containerd, the user's images, a CNI plugin and routes to the others' Pods.
-pub fn install(nodes: &mut [NodeSpec], session: &Session) -> Result<(), Error> {
+pub fn install(nodes: &mut [NodeSpec], session: &Session) {
     let images = session.images_dir();
-    create_store(&images).map_err(|source| Error::Write {
-        path: images.clone(),
-        source,
-    })?;
     let addresses: Vec<Ipv4Addr> = nodes.iter().map(|node| node.address).collect();
     for node in nodes {
         let Subnet { address, prefix } = pod_subnet(node.address);
@@ -62,5 +45,4 @@ pub fn install(nodes: &mut [NodeSpec], session: &Session) -> Result<(), Error> {
         let others = addresses.iter().filter(|other| **other != node.address);
         node.routes = others.map(|other| (pod_subnet(*other), *other)).collect();
     }
-    Ok(())
 }
