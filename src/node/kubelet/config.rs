@@ -7,7 +7,7 @@ use std::{
 };
 
 use kube_api::flags::{Flags, Kind, Table};
-use kube_api::object;
+use kube_api::{object, quantity::Quantity};
 use serde_json::Value;
 
 /// The kubelet's settings, from its flags and its configuration file.
@@ -22,8 +22,10 @@ pub struct Config {
     pub manifests: PathBuf,
     /// How often to reread the manifests even without an inotify event.
     pub file_check: Duration,
-    /// The CA for clients of the kubelet's server. If empty, no client is accepted.
+    /// The CA for clients of the kubelet's server. If empty, no certificate is accepted.
     pub client_ca: PathBuf,
+    pub access: Access,
+    pub rotation: Rotation,
     /// Port of the kubelet's own server.
     pub port: u16,
     /// Port of its health endpoint on loopback; 0: none.
@@ -36,10 +38,99 @@ pub struct Config {
     pub cluster_domain: String,
 }
 
+/// Who may use the kubelet's server.
+#[derive(Debug, Clone)]
+pub struct Access {
+    pub anonymous: bool,
+    /// Whether bearer tokens are sent to the API server for review. Otherwise they are ignored.
+    pub tokens: bool,
+    pub always_allow: bool,
+    pub token_ttl: Duration,
+    pub authorized_ttl: Duration,
+}
+
+impl Access {
+    fn read(flags: &Flags, config: &Value) -> Result<Self, String> {
+        // Without a file, the real kubelet keeps the open defaults of its flags.
+        let is_open = config.is_null();
+        let switch = |flag, field, default| {
+            flags.switch(flag, object::at(config, field).as_bool().unwrap_or(default))
+        };
+        let ttl =
+            |flag, field, seconds| duration(flags, flag, object::text(config, field), seconds);
+        let mode = flags.get("authorization-mode");
+        Ok(Self {
+            anonymous: switch(
+                "anonymous-auth",
+                "authentication.anonymous.enabled",
+                is_open,
+            ),
+            tokens: switch(
+                "authentication-token-webhook",
+                "authentication.webhook.enabled",
+                !is_open,
+            ),
+            always_allow: match mode.unwrap_or(object::text(config, "authorization.mode")) {
+                "" => is_open,
+                "AlwaysAllow" => true,
+                "Webhook" => false,
+                other => {
+                    return Err(format!(
+                        "failed to run Kubelet: unknown authorization mode {other}"
+                    ));
+                }
+            },
+            token_ttl: ttl(
+                "authentication-token-webhook-cache-ttl",
+                "authentication.webhook.cacheTTL",
+                120,
+            ),
+            authorized_ttl: ttl(
+                "authorization-webhook-cache-authorized-ttl",
+                "authorization.webhook.cacheAuthorizedTTL",
+                300,
+            ),
+        })
+    }
+}
+
+/// When a container's log is rotated.
+#[derive(Debug, Clone, Copy)]
+pub struct Rotation {
+    pub max_size_bytes: u64,
+    /// Including the current file; at least 2.
+    pub max_files: usize,
+}
+
+impl Rotation {
+    fn read(flags: &Flags, config: &Value) -> Result<Self, String> {
+        let size = flags
+            .get("container-log-max-size")
+            .or(config["containerLogMaxSize"].as_str());
+        let size = size.filter(|size| !size.is_empty()).unwrap_or("10Mi");
+        let size = Quantity::parse(size)
+            .ok_or_else(|| format!("failed to parse container log max size {size:?}"))?;
+        let files = object::int(config, "containerLogMaxFiles").unwrap_or(5);
+        let files @ 2.. = flags.number("container-log-max-files", files) else {
+            return Err(
+                "invalid configuration: containerLogMaxFiles must be greater than 1".into(),
+            );
+        };
+        Ok(Self {
+            // A negative size turns rotation off.
+            max_size_bytes: size.value().try_into().unwrap_or(u64::MAX),
+            max_files: files as usize,
+        })
+    }
+}
+
 const DEFAULT_RUNTIME: &str = "unix:///run/containerd/containerd.sock";
 
 const FLAGS: Table = Table {
     own: &[
+        ("anonymous-auth", Kind::Switch),
+        ("authentication-token-webhook", Kind::Switch),
+        ("authorization-mode", Kind::Value),
         ("client-ca-file", Kind::Value),
         ("config", Kind::Value),
         ("container-runtime-endpoint", Kind::Value),
@@ -89,15 +180,17 @@ pub fn flags(args: &[String]) -> Result<Flags, String> {
     }
 }
 
-/// `fileCheckFrequency`, or the flag that overrides it. Unless it is positive, the default applies.
-fn file_check(flags: &Flags, config: &Value) -> Duration {
-    let text = flags
-        .get("file-check-frequency")
-        .unwrap_or(object::text(config, "fileCheckFrequency"));
-    match go::parse_duration(text) {
+/// A duration from the file, or the flag that overrides it. Unless it is positive, the default applies.
+fn duration(flags: &Flags, flag: &str, in_file: &str, default_seconds: u64) -> Duration {
+    match go::parse_duration(flags.get(flag).unwrap_or(in_file)) {
         Ok(nanos @ 1..) => Duration::from_nanos(nanos.unsigned_abs()),
-        _ => Duration::from_secs(20),
+        _ => Duration::from_secs(default_seconds),
     }
+}
+
+fn file_check(flags: &Flags, config: &Value) -> Duration {
+    let in_file = object::text(config, "fileCheckFrequency");
+    duration(flags, "file-check-frequency", in_file, 20)
 }
 
 fn set_feature_gates(flags: &Flags, config: &Value) -> Result<(), String> {
@@ -245,6 +338,8 @@ impl Config {
             manifests: path("staticPodPath", "pod-manifest-path"),
             file_check: file_check(flags, &config),
             client_ca: path("authentication.x509.clientCAFile", "client-ca-file"),
+            access: Access::read(flags, &config)?,
+            rotation: Rotation::read(flags, &config)?,
             port: number("port", "port", 10250)?,
             healthz_port: number("healthzPort", "healthz-port", 10248)?,
             runtime_endpoint: if endpoint.is_empty() {

@@ -112,7 +112,12 @@ async fn run(config: Config) -> Result<(), String> {
     let pods = Pods::default();
     tokio::spawn(runtime::monitor(runtime.clone(), health_sender));
     tokio::spawn(pods::watch_services(client.clone(), services_sender));
-    tokio::spawn(server::run(config.clone(), pods.clone(), runtime.clone()));
+    tokio::spawn(server::run(
+        config.clone(),
+        client.clone(),
+        pods.clone(),
+        runtime.clone(),
+    ));
     let recorder = events::Recorder::new(client.clone(), &config.node);
     let context = Arc::new(Context {
         config,

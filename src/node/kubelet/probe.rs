@@ -38,6 +38,7 @@ struct Prober {
     started_at: Instant,
     findings: Mutex<Findings>,
     changed: Arc<Notify>,
+    terminating: Notify,
 }
 
 impl Probes {
@@ -51,11 +52,12 @@ impl Probes {
             started_at,
             findings: Mutex::new(known),
             changed,
+            terminating: Notify::new(),
         });
         let (mut task, own) = (JoinSet::new(), prober.clone());
         task.spawn(async move {
-            if known.started || own.run("Startup").await {
-                tokio::join!(own.run("Liveness"), own.run("Readiness"));
+            if known.started || own.run_until_terminating("Startup").await {
+                tokio::join!(own.run_until_terminating("Liveness"), own.run("Readiness"));
             }
         });
         Self {
@@ -64,12 +66,24 @@ impl Probes {
         }
     }
 
+    /// Ends the startup and liveness probes. Readiness still matters while a Pod terminates.
+    pub fn keep_only_readiness(&self) {
+        self.prober.terminating.notify_one();
+    }
+
     pub fn findings(&self) -> Findings {
         *self.prober.findings.lock()
     }
 }
 
 impl Prober {
+    async fn run_until_terminating(&self, kind: &str) -> bool {
+        tokio::select! {
+            passed = self.run(kind) => passed,
+            () = self.terminating.notified() => false,
+        }
+    }
+
     /// Repeats a probe until its result is final, and returns that result.
     async fn run(&self, kind: &str) -> bool {
         let probe = &self.target.spec[format!("{}Probe", kind.to_lowercase())];

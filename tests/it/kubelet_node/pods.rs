@@ -54,3 +54,13 @@ fn containers_get_their_environment_volumes_and_network() {
 fn a_broken_runtime_makes_the_node_not_ready() {
     run(include_str!("runtime.rows"));
 }
+
+#[test]
+fn a_workers_kubelet_serves_only_authorized_clients() {
+    run(include_str!("server.rows"));
+}
+
+#[test]
+fn unusual_and_mistaken_pods_behave_as_in_kubernetes() {
+    run(include_str!("edges.rows"));
+}
