@@ -84,6 +84,9 @@ mod built_referees {
                 .args([
                     "--mount",
                     "--net",
+                    "--pid",
+                    "--mount-proc",
+                    "--kill-child",
                     "bash",
                     "-c",
                     include_str!("image_commands/real.sh"),

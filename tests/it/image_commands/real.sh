@@ -11,7 +11,7 @@ export KUBEDRILL_HOME=$PWD/state
 kubedrill() { setpriv --reuid="$user" --regid="$user" --clear-groups ./kubedrill "$@"; }
 
 ip link set lo up
-echo "{version: 0.1, storage: {inmemory: {}}, http: {addr: '127.0.0.1:5000'}}" >registry.yaml
+echo "{version: 0.1, storage: {filesystem: {rootdirectory: $PWD/registry}}, http: {addr: '127.0.0.1:5000'}}" >registry.yaml
 "$debian/docker-registry" serve registry.yaml >registry.log 2>&1 &
 trap 'kill $!' EXIT
 for _ in {1..300}; do (: </dev/tcp/127.0.0.1/5000) 2>/dev/null && break || sleep 0.1; done
