@@ -1,13 +1,9 @@
 //! The container runtime and the Pod network of Kubernetes nodes.
 
 use std::net::Ipv4Addr;
-use std::os::unix::fs::PermissionsExt as _;
-use std::path::Path;
-use std::{fs, io};
 
 use sandbox::{Directory, File, HostBind, NodeSpec, Subnet};
 
-use super::Error;
 use crate::{cluster::Network, session::Session};
 
 /// The plugins of the package `kubernetes-cni` that kubedrill has.
@@ -21,23 +17,10 @@ fn pod_subnet(index: u8) -> Subnet {
     }
 }
 
-/// Creates an empty image store that nodes can read, whatever the umask.
-fn create_store(dir: &Path) -> io::Result<()> {
-    if dir.is_dir() {
-        return Ok(());
-    }
-    fs::create_dir_all(dir)?;
-    fs::set_permissions(dir, fs::Permissions::from_mode(0o755))
-}
-
 /// Gives each node containerd, the user's images, the CNI plugins and a Pod CIDR. With `ptp`, it
 /// also gets a network configuration and routes to the others' Pods.
-pub fn install(nodes: &mut [NodeSpec], session: &Session, network: Network) -> Result<(), Error> {
+pub fn install(nodes: &mut [NodeSpec], session: &Session, network: Network) {
     let images = session.images_dir();
-    create_store(&images).map_err(|source| Error::Write {
-        path: images.clone(),
-        source,
-    })?;
     let routes: Vec<_> = nodes
         .iter()
         .zip(0..)
@@ -79,5 +62,4 @@ pub fn install(nodes: &mut [NodeSpec], session: &Session, network: Network) -> R
             node.routes.clone_from(&routes);
         }
     }
-    Ok(())
 }
