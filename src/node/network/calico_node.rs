@@ -91,6 +91,7 @@ async fn serve() -> Result<(), String> {
         tokio::select! {
             () = watcher.changed() => daemon.install()?,
             () = daemon.changed.notified() => daemon.install()?,
+            () = tokio::time::sleep(Installer::RESYNC_PERIOD) => daemon.install()?,
             accepted = listener.accept() => {
                 tokio::spawn(daemon.clone().respond(accepted.map_err(failed)?.0));
             }

@@ -1,6 +1,6 @@
 //! Keeps a table in the kernel up to date.
 
-use std::{collections::BTreeMap, io};
+use std::{collections::BTreeMap, io, time::Duration};
 
 use super::{
     Chain, Set, Table,
@@ -18,6 +18,9 @@ pub struct Installer {
 }
 
 impl Installer {
+    /// How often an idle daemon applies its table, to restore it after `nft flush ruleset`.
+    pub const RESYNC_PERIOD: Duration = Duration::from_secs(30);
+
     /// Fails if the kernel has no netfilter.
     pub fn new() -> io::Result<Self> {
         /// The usual `net.core.wmem_max`. Never asking for more makes all hosts behave alike.
@@ -71,6 +74,9 @@ impl Installer {
         if old.is_none() {
             plan.requests.delete_table();
             plan.step(&|requests| requests.add_table(new.comment));
+        }
+        if let Some(chain) = old.and_then(|old| old.chains.first()) {
+            plan.step(&|requests| requests.touch_chain(&chain.name));
         }
         plan.change(old.unwrap_or(&Table::default()), new)?;
         self.set_count = plan.requests.set_count;

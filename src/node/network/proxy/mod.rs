@@ -87,7 +87,7 @@ async fn serve(flags: &Flags) -> Result<(), String> {
         }
         // Batches a burst of changes, without the full second of `minSyncPeriod`.
         tokio::time::sleep(elapsed).await;
-        proxy.watcher.changed().await;
+        let _ = tokio::time::timeout(Installer::RESYNC_PERIOD, proxy.watcher.changed()).await;
     }
 }
 
