@@ -38,7 +38,7 @@ impl Lab {
     /// Runs a table in the format of `kubelet_node/pods.rs`.
     #[track_caller]
     fn rows(&self, table: &str) {
-        let exec = Exec::bash(&[UNTIL_OK, &script(table)].concat());
+        let exec = Exec::bash([UNTIL_OK, &script(table)].concat());
         let ended = run(
             &mut self.fabric.command("controlplane", &exec).expect("a node"),
             "",
