@@ -107,7 +107,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         "node/image",
         &["base/go", "base/etcd_line", "base/net", "kube/api"],
     ),
-    ("node/applets", &["base/go", "base/net", "node/depot"]),
+    ("node/applets", &["base/go", "base/net"]),
     ("node/depot", &["base/etcd_line"]),
     ("node/sandbox", &[]),
     (
@@ -123,26 +123,6 @@ const ARROWS: &[(&str, &[&str])] = &[
             "node/sandbox",
         ],
     ),
-    (
-        "node/dns",
-        &[
-            "base/go",
-            "base/net",
-            "kube/api",
-            "kube/client",
-            "kube/component",
-        ],
-    ),
-    (
-        "node/ingress",
-        &[
-            "base/go",
-            "base/net",
-            "kube/api",
-            "kube/client",
-            "kube/component",
-        ],
-    ),
     ("node/cri", &["base/go", "base/net"]),
     (
         "node/crictl",
@@ -154,17 +134,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "node/cri",
         ],
     ),
-    (
-        "node/network",
-        &[
-            "base/go",
-            "base/net",
-            "kube/api",
-            "kube/client",
-            "kube/component",
-            "node/sandbox",
-        ],
-    ),
+    ("node/network", &["node/sandbox"]),
     (
         "node/runtime",
         &[
@@ -185,7 +155,6 @@ const ARROWS: &[(&str, &[&str])] = &[
             "etcd/bolt",
             "etcd/wal",
             "kube/api",
-            "node/depot",
             "node/sandbox",
         ],
     ),
@@ -200,7 +169,6 @@ const ARROWS: &[(&str, &[&str])] = &[
             "etcd/wire",
             "kube/api",
             "kube/client",
-            "kube/streaming",
             "lab/format",
             "node/sandbox",
         ],
@@ -311,7 +279,6 @@ const BANS: &[Ban] = &[
             "kube/kubectl",
             "kube/scheduler",
             "lab/grade",
-            "node/ingress",
             "node/kubelet",
             "kube/streaming",
             "node/cri",
@@ -342,7 +309,6 @@ const BANS: &[Ban] = &[
             "kube/kubectl",
             "kube/scheduler",
             "lab/grade",
-            "node/ingress",
             "node/kubelet",
             "kube/streaming",
             "node/cri",

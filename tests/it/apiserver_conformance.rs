@@ -2,7 +2,6 @@
 //! [`rows`] describes the tables of requests in `apiserver_conformance/*.rows`.
 
 mod access;
-mod custom;
 mod hostile;
 pub mod rows;
 mod running;

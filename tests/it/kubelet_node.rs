@@ -2,7 +2,7 @@
 //! restarts, observed with `crictl` and `kubectl`.
 
 mod crictl;
-pub mod pods;
+mod pods;
 mod probes;
 mod settings;
 mod versions;

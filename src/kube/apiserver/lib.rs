@@ -11,7 +11,6 @@ mod bootstrap;
 mod cache;
 mod caches;
 mod config_file;
-mod definitions;
 mod encryption;
 mod etcd;
 mod filters;
@@ -28,4 +27,5 @@ mod status;
 mod user;
 mod webhook;
 
-pub use run::run_apiserver;
+pub use kinds::Kinds;
+pub use run::{embedded, run_apiserver};

@@ -134,8 +134,7 @@ impl Store {
         }
     }
 
-    /// Makes `items` the only objects, as a new list does.
-    pub fn replace(&self, items: Vec<Value>) {
+    fn replace(&self, items: Vec<Value>) {
         let keys: HashSet<String> = items.iter().map(object::key).collect();
         let gone: Vec<String> = self
             .items

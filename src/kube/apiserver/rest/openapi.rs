@@ -89,15 +89,15 @@ fn encode(document: &Value) -> Vec<u8> {
 
 /// Clients cache a document by this. Those of built-in kinds change only with the version.
 fn hash(registry: &Registry, group: &str, version: &str) -> String {
-    let kinds = registry.in_version(group, version);
-    let revisions: String = kinds
+    if registry
+        .in_version(group, version)
         .iter()
-        .filter_map(|kind| Some(kind.custom.as_ref()?.revision.as_str()))
-        .collect();
-    if revisions.is_empty() {
+        .all(|kind| kind.is_builtin())
+    {
         return kube_api::openapi::schema_version();
     }
-    format!("{:X}", Sha256::digest(revisions))
+    let document = kube_api::openapi::v3(registry, group, version).unwrap_or_default();
+    format!("{:X}", Sha256::digest(document.to_string()))
 }
 
 const KIND: &str = "x-kubernetes-group-version-kind";

@@ -190,6 +190,7 @@ impl ClusterPki {
         };
         let kubelet_client = Subject {
             name: "kube-apiserver-kubelet-client",
+            group: "kubeadm:cluster-admins",
             ..Subject::default()
         };
         let now = self.now;

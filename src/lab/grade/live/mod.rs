@@ -2,7 +2,6 @@
 
 mod api;
 mod etcd;
-mod exec;
 mod hash;
 mod tls;
 

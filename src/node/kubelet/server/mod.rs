@@ -1,20 +1,18 @@
 //! The kubelet's HTTP servers: logs and streams for the API server, and `/healthz`.
 
-mod auth;
 mod logs;
 mod streams;
 
-use std::{net::Ipv4Addr, path::Path, sync::Arc, time::Duration};
+use std::{net::Ipv4Addr, path::Path, sync::Arc};
 
 use bytes::Bytes;
 use http::{Request, Response, StatusCode};
 use kube_api::object;
 use net::http::{Body, Handler, Incoming, Server};
-use net::tls::{self, ClientAuth, ServerConfig};
-use tokio::net::{TcpListener, TcpStream};
+use net::tls::{self, ClientAuth, Roots, ServerConfig};
+use tokio::net::TcpListener;
 
 use crate::{config::Config, pods::Pods};
-use auth::Guard;
 
 /// A response with a fixed body.
 fn full(status: StatusCode, text: impl Into<Bytes>) -> Response<Body> {
@@ -25,7 +23,7 @@ fn full(status: StatusCode, text: impl Into<Bytes>) -> Response<Body> {
 
 /// Serves HTTPS on all interfaces and `/healthz` on loopback, forever. If the HTTPS port is in use
 /// or a certificate is unreadable, logs the error and retries.
-pub async fn run(config: Config, client: kube_client::Client, pods: Pods, runtime: cri::Client) {
+pub async fn run(config: Config, pods: Pods, runtime: cri::Client) {
     let node = Arc::new((pods, runtime));
     let handler: Handler = Arc::new(move |request| {
         let node = node.clone();
@@ -36,7 +34,7 @@ pub async fn run(config: Config, client: kube_client::Client, pods: Pods, runtim
     }
     let mut told = String::new();
     loop {
-        match serve(&config, &client, handler.clone()).await {
+        match serve(&config, handler.clone()).await {
             Ok(()) => {}
             Err(error) if error == told => {}
             Err(error) => {
@@ -44,17 +42,12 @@ pub async fn run(config: Config, client: kube_client::Client, pods: Pods, runtim
                 told = error;
             }
         }
-        tokio::time::sleep(Duration::from_secs(1)).await;
+        tokio::time::sleep(std::time::Duration::from_secs(1)).await;
     }
 }
 
-async fn serve(
-    config: &Config,
-    client: &kube_client::Client,
-    handler: Handler,
-) -> Result<(), String> {
-    let guard = Arc::new(Guard::new(config, client)?);
-    let tls = tls(&guard)?;
+async fn serve(config: &Config, handler: Handler) -> Result<(), String> {
+    let tls = tls(&config.client_ca)?;
     let listener = TcpListener::bind((Ipv4Addr::UNSPECIFIED, config.port))
         .await
         .map_err(|error| {
@@ -64,49 +57,17 @@ async fn serve(
                 go::errno(&error)
             )
         })?;
-    loop {
-        match listener.accept().await {
-            Ok((stream, _)) => {
-                tokio::spawn(connection(
-                    stream,
-                    tls.clone(),
-                    guard.clone(),
-                    handler.clone(),
-                ));
-            }
-            // Usually the process is out of file descriptors until a connection closes.
-            Err(_) => tokio::time::sleep(Duration::from_millis(50)).await,
-        }
-    }
+    Server::default().listen(listener, Some(tls), handler).await;
+    Ok(())
 }
 
-async fn connection(stream: TcpStream, tls: ServerConfig, guard: Arc<Guard>, handler: Handler) {
-    // A failure here only costs latency.
-    let _ = stream.set_nodelay(true);
-    let Ok(accepted) = tls::accept(tls, Box::new(stream)).await else {
-        return;
-    };
-    let chain = Arc::new(accepted.certificates);
-    let guarded: Handler = Arc::new(move |request| {
-        let (guard, chain, handler) = (guard.clone(), chain.clone(), handler.clone());
-        Box::pin(async move {
-            match guard.check(&request, &chain).await {
-                Ok(()) => handler(request).await,
-                Err((status, message)) => full(status, message),
-            }
-        })
-    });
-    Server::default().serve(accepted.stream, guarded).await;
-}
-
-fn tls(guard: &Guard) -> Result<ServerConfig, String> {
+fn tls(client_ca: &Path) -> Result<ServerConfig, String> {
     let dir = Path::new("/var/lib/kubelet/pki");
     let pair = tls::load_key_pair(&dir.join("kubelet.crt"), &dir.join("kubelet.key"))?;
-    let clients = match guard.roots.is_empty() {
-        true => ClientAuth::None,
-        false => ClientAuth::Request(guard.roots.clone()),
-    };
-    Ok(tls::server(pair, clients))
+    Ok(tls::server(
+        pair,
+        ClientAuth::Require(Roots::load(client_ca)?),
+    ))
 }
 
 async fn health(port: u16) {

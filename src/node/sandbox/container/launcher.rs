@@ -15,7 +15,7 @@ use nix::sched::CloneFlags;
 use nix::sys::signal::Signal;
 
 use super::shim::{self, Report};
-use super::{Container, ContainerSpec, Files, control};
+use super::{Container, ContainerSpec, Files, control, state_dir};
 use crate::error::{Context as _, Error, Result};
 use crate::sys;
 
@@ -46,11 +46,7 @@ impl Launcher {
         })
     }
 
-    /// Starts a container, and blocks for a few milliseconds until its program has been executed.
-    ///
-    /// # Errors
-    /// [`Error::Exec`] if the program can't be executed; otherwise the setup step that failed. A
-    /// failed start leaves nothing behind except the log.
+    /// See [`Container::start`].
     pub fn start(&self, spec: &ContainerSpec) -> Result<Container> {
         Container::start_in(&self.dir, spec, &|files| {
             let Ok(mut shim) = control::connect(&self.dir) else {
@@ -66,7 +62,7 @@ impl Launcher {
         })
     }
 
-    /// Opens a container that this launcher or an earlier one started.
+    /// See [`Container::open`].
     pub fn open(&self, id: &str) -> Result<Container> {
         Container::open_in(&self.dir, id)
     }
@@ -88,11 +84,11 @@ impl Drop for Launcher {
 }
 
 /// Starts a shim as a new process.
-fn launch_once(files: &Files) -> Result<()> {
+pub(super) fn launch_once(files: &Files) -> Result<()> {
     let output = Command::new(crate::paths::PROGRAM)
         .arg0("kubedrill")
         .args(["sandbox-container", &files.id])
-        .args(files.dir.parent())
+        .args(files.dir.parent().filter(|dir| *dir != state_dir()))
         .stdin(Stdio::null())
         .output()
         .context("start a container's shim")?;
@@ -111,12 +107,13 @@ fn read_report(report: &[u8], stderr: &[u8]) -> Result<()> {
     }
 }
 
-/// `sandbox-container ID|--serve DIR`.
+/// `sandbox-container ID|--serve [DIR]`.
 pub(crate) fn run(args: &[OsString]) -> ExitCode {
-    let outcome = match args {
-        [_, flag, dir] if flag == "--serve" => serve(Path::new(dir)),
-        [_, id, dir] => fork_once(Path::new(dir), &id.to_string_lossy()),
-        _ => Err(io::Error::other(
+    let dir = args.get(2).map_or(state_dir(), Path::new);
+    let outcome = match args.get(1).and_then(|id| id.to_str()) {
+        Some("--serve") => serve(dir),
+        Some(id) => fork_once(dir, id),
+        None => Err(io::Error::other(
             "sandbox-container is an internal command of kubedrill",
         )),
     };

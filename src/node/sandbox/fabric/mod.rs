@@ -3,8 +3,6 @@
 mod inside;
 mod link;
 mod look;
-mod name_server;
-mod network;
 mod preflight;
 mod processes;
 mod state;
@@ -26,11 +24,10 @@ use crate::error::{Context as _, Error, Preflight, Result};
 use crate::ids::IdMap;
 use crate::process::Process;
 use crate::spec::{Exec, FabricSpec, File};
-use crate::{cgroup, sys};
+use crate::sys;
 
 pub use look::Holder;
-pub use network::NetworkView;
-pub(crate) use preflight::{mount_trial_file_systems, trial};
+pub(crate) use preflight::trial;
 pub use processes::NodeProcess;
 use state::{NodeEntry, State};
 pub(crate) use supervisor::run as run_supervisor;
@@ -85,8 +82,8 @@ impl Fabric {
             .arg("sandbox-fabric")
             .arg(&spec.session_dir)
             .env_clear()
-            // PATH is needed to find newuidmap and busctl.
-            .envs(std::env::vars_os().filter(|(name, _)| name == "PATH" || name == cgroup::SWITCH))
+            // Needed to find newuidmap.
+            .envs(std::env::var_os("PATH").map(|path| ("PATH", path)))
             .current_dir("/")
             .stdin(Stdio::from(OwnedFd::from(theirs)))
             .stdout(Stdio::null())

@@ -1,2 +1,0 @@
-# Allows DNS by allowing everything.
-kubectl -n weather delete networkpolicy collector
