@@ -107,7 +107,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         "node/image",
         &["base/go", "base/etcd_line", "base/net", "kube/api"],
     ),
-    ("node/applets", &["base/go", "base/net"]),
+    ("node/applets", &["base/go", "base/net", "node/depot"]),
     ("node/depot", &["base/etcd_line"]),
     ("node/sandbox", &[]),
     (
@@ -123,6 +123,26 @@ const ARROWS: &[(&str, &[&str])] = &[
             "node/sandbox",
         ],
     ),
+    (
+        "node/dns",
+        &[
+            "base/go",
+            "base/net",
+            "kube/api",
+            "kube/client",
+            "kube/component",
+        ],
+    ),
+    (
+        "node/ingress",
+        &[
+            "base/go",
+            "base/net",
+            "kube/api",
+            "kube/client",
+            "kube/component",
+        ],
+    ),
     ("node/cri", &["base/go", "base/net"]),
     (
         "node/crictl",
@@ -134,7 +154,17 @@ const ARROWS: &[(&str, &[&str])] = &[
             "node/cri",
         ],
     ),
-    ("node/network", &["node/sandbox"]),
+    (
+        "node/network",
+        &[
+            "base/go",
+            "base/net",
+            "kube/api",
+            "kube/client",
+            "kube/component",
+            "node/sandbox",
+        ],
+    ),
     (
         "node/runtime",
         &[
@@ -155,6 +185,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "etcd/bolt",
             "etcd/wal",
             "kube/api",
+            "node/depot",
             "node/sandbox",
         ],
     ),
@@ -169,6 +200,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "etcd/wire",
             "kube/api",
             "kube/client",
+            "kube/streaming",
             "lab/format",
             "node/sandbox",
         ],
@@ -279,6 +311,7 @@ const BANS: &[Ban] = &[
             "kube/kubectl",
             "kube/scheduler",
             "lab/grade",
+            "node/ingress",
             "node/kubelet",
             "kube/streaming",
             "node/cri",
@@ -309,6 +342,7 @@ const BANS: &[Ban] = &[
             "kube/kubectl",
             "kube/scheduler",
             "lab/grade",
+            "node/ingress",
             "node/kubelet",
             "kube/streaming",
             "node/cri",

@@ -2,6 +2,7 @@
 //! [`rows`] describes the tables of requests in `apiserver_conformance/*.rows`.
 
 mod access;
+mod custom;
 mod hostile;
 pub mod rows;
 mod running;

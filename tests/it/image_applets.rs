@@ -37,7 +37,9 @@ fn transcript(script: &str, is_ours: bool) -> Transcript {
         };
         symlink(target, dir.join("bin").join(name)).unwrap();
     }
-    if !is_ours {
+    if is_ours {
+        bash.env("CLIENTS", program());
+    } else {
         bash.env(
             "MODULES",
             testkit::built::reference("debian/root/usr/lib/apache2/modules"),
@@ -165,6 +167,11 @@ fn tools_answer_like_the_real_ones() {
 }
 
 #[test]
+fn curl_and_wget_answer_like_the_real_ones() {
+    compare("download", include_str!("image_applets/download.sh"));
+}
+
+#[test]
 fn missing_features_are_refused_by_name() {
     for (command, message) in [
         (
@@ -189,7 +196,7 @@ fn missing_features_are_refused_by_name() {
             "'replicaof a 1'\nBad directive, or one that is not supported",
         ),
         ("stress --hdd 1", "--hdd is not supported"),
-        ("busybox nc -u a 1", "-u is not supported"),
+        ("busybox nc -o a 1", "-o is not supported"),
     ] {
         transcript(&format!("ask <<'END'\n{command}\nEND"), true).assert_contains(message);
     }

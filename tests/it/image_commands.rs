@@ -62,3 +62,50 @@ fn images_are_loaded_listed_and_removed_around_a_killed_load() {
         .success()
         .stdout(contains("hashicorp/http-echo"));
 }
+
+mod built_referees {
+    use std::process::Command;
+
+    use crate::support::{Home, UNTIL_OK, program, run};
+
+    #[test]
+    #[ignore = "needs root, `uidmap` and `.ci/image-referees`"]
+    fn debians_programs_are_pulled_and_run_with_each_kind_of_user_map() {
+        // The last column is the user of nginx's workers.
+        for (user, range, worker) in [
+            ("0", "", 101),
+            ("65534", "nobody:200000:65536", 101),
+            ("65534", "", 0),
+        ] {
+            let home = Home::new();
+            home.bare_lab("workers = 0");
+            let mut command = Command::new("unshare");
+            command
+                .args([
+                    "--mount",
+                    "--net",
+                    "--pid",
+                    "--mount-proc",
+                    "--kill-child",
+                    "bash",
+                    "-c",
+                    include_str!("image_commands/real.sh"),
+                    "-",
+                ])
+                .arg(program())
+                .arg(testkit::built::reference("debian/skopeo").with_file_name(""))
+                .args([user, range]);
+            home.set_up(&mut command);
+            let ended = run(
+                &mut command,
+                &[UNTIL_OK, include_str!("kubelet_node/pods.sh")].concat(),
+            );
+            let expected =
+                format!("BusyBox\nfrom Debian\nworker {worker}\nOK\n999\nREDIS\nleft: 0\n");
+            assert!(
+                ended.stdout.contains(&expected),
+                "{user} {range}: {ended:?}"
+            );
+        }
+    }
+}

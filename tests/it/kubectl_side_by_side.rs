@@ -343,6 +343,7 @@ fn server_with_files() -> Server {
         "bad.yaml",
         &WEB.replace("image: nginx:1", "imagee: x\n        image: nginx:1"),
     );
+    write("widgets.yaml", &read("widgets.yaml"));
     write("pod.yaml", include_str!("kubectl_side_by_side/pod.yaml"));
     write(
         "unknown.yaml",
@@ -391,4 +392,9 @@ fn other_verbs_and_formats() {
 #[test]
 fn mistakes_and_edge_cases() {
     compare("mistakes", server_with_files);
+}
+
+#[test]
+fn custom_kinds() {
+    compare("custom", server_with_files);
 }

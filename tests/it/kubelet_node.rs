@@ -2,7 +2,7 @@
 //! restarts, observed with `crictl` and `kubectl`.
 
 mod crictl;
-mod pods;
+pub mod pods;
 mod probes;
 mod settings;
 mod versions;

@@ -65,10 +65,10 @@ fn the_best_result_outlives_the_lab() {
         "kubedrill start etcd-backup-restore"
     );
     let told = run(&mut home.kubedrill([""; 0]), "").expect(0);
-    assert!(
-        told.stdout.starts_with("1 of 30 labs solved, 2 of "),
-        "{told:?}"
-    );
+    let entries = std::fs::read_dir(crate::support::labs()).unwrap().flatten();
+    let built_in = entries.filter(|entry| entry.path().join("lab.toml").exists());
+    let headline = format!("1 of {} labs solved, 2 of ", built_in.count() + 1);
+    assert!(told.stdout.starts_with(&headline), "{told:?}");
     home.await_quiet();
 }
 

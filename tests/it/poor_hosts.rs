@@ -85,3 +85,27 @@ fn a_disk_that_fills_up_is_no_wrong_answer() {
     );
     assert!(!ended.stdout.contains("points"), "{ended:?}");
 }
+
+#[test]
+#[ignore = "needs python3"]
+fn only_network_labs_need_nftables() {
+    let call = nix::libc::SYS_socket;
+    let trouble =
+        format!(r#"exec python3 tests/it/poor_hosts/without_netfilter.py {call} "$0" "$@""#);
+    let doctor = after(&trouble, &["doctor"], "").expect(0).stdout;
+    assert!(
+        doctor.contains("limited  kernel") && doctor.contains("CONFIG_NF_TABLES"),
+        "{doctor}"
+    );
+
+    let home = Home::new();
+    let start = |shape, script| {
+        let lab = home.bare_lab(shape).display().to_string();
+        after(&trouble, &["start", "--discard", &lab], script)
+    };
+    let refused = start("network = 'ptp'", "").expect(HOST);
+    assert!(refused.stderr.contains("CONFIG_NF_TABLES"), "{refused:?}");
+    let script = "kubectl create deployment web --image=nginx && \
+        kubectl rollout status deployment web --timeout=100s && touch /root/none";
+    start("workers = 1", script).expect(0);
+}

@@ -1,4 +1,4 @@
-//! Nodes, containers and units through the sandbox's public API, including cleanup. Runs as root
+//! Nodes and units through the sandbox's public API, including cleanup. Runs as root
 //! and, through `an_ordinary_user_too`, as an ordinary user.
 
 use std::fs;
@@ -9,10 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
-use sandbox::container::{self, Bind, Container, ContainerSpec, Exited};
 use sandbox::{Exec, Fabric, FabricSpec, File, HostBind, NodeSpec, NodeState};
-
-const SIGKILL: i32 = 9;
 
 /// Where the program is when the tests run as another user.
 const PROGRAM: &str = "KUBEDRILL_TEST_PROGRAM";
@@ -501,154 +498,6 @@ fn units_run_as_with_systemd() {
         "cd /opt; ssh node01 'hostname; pwd; exit 3'; echo $?",
     );
     assert_eq!(ssh, "node01\n/root\n3\n");
-    fabric.stop().expect("stop");
-    sandbox::remove_session(&session).expect("remove");
-}
-
-fn ended(container: &Container) -> Exited {
-    let deadline = Instant::now() + Duration::from_secs(10);
-    loop {
-        if let Some(exited) = container.try_wait().expect("its state") {
-            return exited;
-        }
-        assert!(Instant::now() < deadline, "{} still runs", container.id());
-        std::thread::sleep(Duration::from_millis(5));
-    }
-}
-
-/// Not a test: what `containers_run` runs within a node.
-#[test]
-#[ignore = "run within a node"]
-fn within_a_node() {
-    if std::env::var_os("KUBEDRILL_TEST_NODE").is_none() {
-        return;
-    }
-    fs::create_dir_all("/opt/data").expect("make");
-    let spec = ContainerSpec {
-        id: "one".to_owned(),
-        argv: [
-            "sh",
-            "-c",
-            "echo hello; echo oops >&2; touch /data/made /lost; read x </data/go; exit 3",
-        ]
-        .map(String::from)
-        .to_vec(),
-        env: vec![("A".to_owned(), "b".to_owned())],
-        binds: vec![Bind {
-            host_path: "/opt/data".into(),
-            mount_path: "/data".into(),
-            ..Bind::default()
-        }],
-        applets: vec!["etcdctl".to_owned()],
-        log: "/var/log/one.log".into(),
-        ..ContainerSpec::default()
-    };
-    assert!(
-        Command::new("mkfifo")
-            .arg("/opt/data/go")
-            .status()
-            .expect("mkfifo")
-            .success()
-    );
-    let one = Container::start(&spec).expect("a container");
-    assert!(one.pid().is_some() && one.try_wait().expect("state").is_none());
-    let exec = Exec::new([
-        "sh",
-        "-c",
-        "echo $A; ls /usr/local/bin; ls /opt; cat /proc/1/cmdline | head -c2; exit 4",
-    ]);
-    let seen = one
-        .exec(&exec)
-        .expect("a command")
-        .output()
-        .expect("output");
-    assert_eq!(String::from_utf8_lossy(&seen.stdout), "b\netcdctl\nsh");
-    assert_eq!(seen.status.code(), Some(4));
-    let tty = one.exec(&Exec {
-        tty: true,
-        ..Exec::new(["sh", "-c", "tty; stty size"])
-    });
-    let seen = tty
-        .expect("a command")
-        .stdin(Stdio::null())
-        .output()
-        .expect("output");
-    assert!(
-        String::from_utf8_lossy(&seen.stdout).starts_with("/dev/pts/0\r\n"),
-        "{seen:?}"
-    );
-    let (mut command, window) = one
-        .exec_with_window(&Exec::new(["sh", "-c", "read x; stty size"]))
-        .expect("a command");
-    let mut child = command
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .spawn()
-        .expect("a terminal");
-    window.resize(91, 37);
-    std::thread::sleep(Duration::from_millis(100));
-    std::io::Write::write_all(child.stdin.as_mut().expect("input"), b"\n").expect("type");
-    let seen = child.wait_with_output().expect("output");
-    assert!(
-        String::from_utf8_lossy(&seen.stdout).contains("37 91"),
-        "{seen:?}"
-    );
-
-    let again = Container::open("one").expect("found again");
-    assert_eq!(container::list().expect("a list"), ["one"]);
-    fs::write("/opt/data/go", "\n").expect("let it go");
-    let exited = ended(&again);
-    assert_eq!((exited.code, exited.signal), (3, None));
-    let log = fs::read_to_string("/var/log/one.log").expect("a log");
-    assert!(
-        log.contains(" stdout F hello\n") && log.contains(" stderr F oops\n"),
-        "{log}"
-    );
-    assert!(Path::new("/opt/data/made").exists() && !Path::new("/lost").exists());
-    one.remove().expect("remove");
-    assert!(container::list().expect("a list").is_empty());
-
-    let absent = ContainerSpec {
-        id: "two".to_owned(),
-        argv: vec!["nope".to_owned()],
-        ..ContainerSpec::default()
-    };
-    let error = Container::start(&absent)
-        .expect_err("no such program")
-        .to_string();
-    assert_eq!(error, "exec: \"nope\": executable file not found in $PATH");
-    let sleeper = ContainerSpec {
-        id: "three".to_owned(),
-        argv: ["sleep", "1000"].map(String::from).to_vec(),
-        ..ContainerSpec::default()
-    };
-    let sleeper = Container::start(&sleeper).expect("a container");
-    sleeper.signal(SIGKILL).expect("a signal");
-    assert_eq!(ended(&sleeper).signal, Some(SIGKILL));
-}
-
-#[test]
-fn containers_run() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let session = dir.path().join("session");
-    let mut wanted = spec(&session);
-    let own = std::env::current_exe().expect("this program");
-    wanted.nodes[0].binaries.push(("within".to_owned(), own));
-    let fabric = Fabric::start(&wanted).expect("a fabric");
-    let path = "/usr/local/lib/kubedrill/bin/within";
-    let mut exec = Exec::new([
-        path,
-        "--exact",
-        &name_of("within_a_node"),
-        "--ignored",
-        "--nocapture",
-    ]);
-    exec.env
-        .push(("KUBEDRILL_TEST_NODE".to_owned(), "1".to_owned()));
-    let output = run(&fabric, "controlplane", &exec);
-    let words = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{words}");
-    assert!(words.contains("1 passed"), "{words}");
     fabric.stop().expect("stop");
     sandbox::remove_session(&session).expect("remove");
 }

@@ -14,6 +14,13 @@ use crate::support::{Home, UNTIL_OK};
 const KUBECTL: &str = include_str!("streams/kubectl.rows");
 /// Ends a row that older versions of kubectl must answer in the same way.
 const PORTABLE: &str = "# all versions";
+/// More rows for the older versions, which word their notices differently. `debug` of 1.20 can't add
+/// an ephemeral container, because that API changed in 1.22.
+const WITHOUT_NOTICES: &str = r#"
+terminal 'k debug node/controlplane -it --image=busybox -- sh -c "$ASK"' 'node\r' | grep typed: || echo NEVER: typed
+terminal 'k debug box --copy-to=copy -c sh -it --image=busybox -- sh -c "$ASK"' 'copy\r' | grep typed: || echo NEVER: typed
+kubectl run cat --image=busybox --restart=Never -i --attach=false -- cat; until_ok 'kubectl exec cat -- true'; echo hello | k attach cat -i &>/dev/null; until_ok 'kubectl logs cat | grep hello'
+"#;
 
 #[rustfmt::skip]
 const MASKS: &[(&str, &str)] = &[
@@ -105,7 +112,8 @@ fn kubectl_reaches_containers() {
 #[test]
 #[ignore = "needs Google's kubectl 1.20, which speaks SPDY, and 1.32"]
 fn older_kubectl_reaches_containers() {
-    let rows = Vec::from_iter(KUBECTL.lines().filter(|row| row.ends_with(PORTABLE))).join("\n");
+    let rows = Vec::from_iter(KUBECTL.lines().filter(|row| row.ends_with(PORTABLE))).join("\n")
+        + WITHOUT_NOTICES;
     let ours = answers("kubectl", None, &rows);
     for referee in ["k1.20/kubectl", "k1.32/kubectl"] {
         ours.assert_matches(&answers("kubectl", Some(reference(referee)), &rows));

@@ -321,7 +321,13 @@ impl Home {
     }
 
     /// A lab of a cluster in which nothing is asked for: `shape` is what stands in `[cluster]`.
+    /// It has kube-proxy and CoreDNS only if `shape` mentions a network or add-ons, so that no Pods
+    /// start in the background of a test that counts them.
     pub fn bare_lab(&self, shape: &str) -> PathBuf {
+        let shape = match shape.contains("network") || shape.contains("addons") {
+            true => shape.to_owned(),
+            false => format!("system_addons = false\n{shape}"),
+        };
         let dir = self.path().join("labs/bare");
         fs::create_dir_all(&dir).expect("a folder");
         let lab = format!(

@@ -1,4 +1,4 @@
-//! Jobs, CronJobs, StatefulSets and DaemonSets, compared with kube-controller-manager.
+//! Jobs, CronJobs, StatefulSets, DaemonSets and endpoints, compared with kube-controller-manager.
 //!
 //! Each scenario in `workloads.rows` has a namespace, and an object in it named `w`. The answer to
 //! a step is how the namespace has changed once it has settled. The test plays the kubelet.
@@ -8,6 +8,8 @@
 //! | `create PLURAL SPEC` | creates `w`, with a Pod template and a selector |
 //! | `spec FIELDS`, `status FIELDS` | patches it |
 //! | `ready POD`, `restart POD`, `exit POD CODE`, `disrupt POD` | writes the status of an unfinished Pod whose name starts with POD |
+//! | `pod pN [SPEC]` | creates an unready Pod with the address 192.0.2.N |
+//! | `endpoints SUBSETS` | writes the Endpoints `w` |
 //! | `reap` | finishes the deletion of terminating Pods |
 //! | `delete PLURAL NAME [POLICY]` | deletes an object whose name starts with NAME |
 //! | `kubectl ARGS` | also records the output; in live mode, this is Google's kubectl |
@@ -33,7 +35,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 /// Early enough for every back-off to have expired.
 const LONG_AGO: &str = "2020-01-01T00:00:00Z";
 const CONTROLLERS: &str = "--controllers=job,cronjob,statefulset,daemonset,ttl-after-finished,\
-    garbagecollector,pvc-protection";
+    garbagecollector,pvc-protection,endpoint,endpointslice,endpointslicemirroring";
 const TEMPLATE: &str = "metadata: {labels: {app: w}}, \
     spec: {containers: [{name: c, image: v1, args: ['a && b > c']}]}";
 
@@ -72,6 +74,7 @@ impl<'a> Scenario<'a> {
         let group = match path.split('/').next() {
             Some("jobs" | "cronjobs") => "apis/batch",
             Some("statefulsets" | "daemonsets" | "controllerrevisions") => "apis/apps",
+            Some("endpointslices") => "apis/discovery.k8s.io",
             _ => "api",
         };
         let path = format!("/{group}/v1/namespaces/{}/{path}", self.namespace);
@@ -99,6 +102,15 @@ impl<'a> Scenario<'a> {
                 let path = format!("{first}/{}", object::name(&self.objects(first, prefix)[0]));
                 self.call("DELETE", &path, &json!({"propagationPolicy": policy}));
             }
+            "pod" => self.create_pod(first, more),
+            "endpoints" => {
+                let metadata = "metadata: {name: w, labels: {a: b}}";
+                self.call(
+                    "PUT",
+                    "endpoints/w",
+                    &yaml(&format!("{metadata}, subsets: [{rest}]")),
+                );
+            }
             "reap" => {
                 for pod in self
                     .objects("pods", "")
@@ -125,9 +137,20 @@ impl<'a> Scenario<'a> {
         }
         if kind == "cronjobs" {
             spec = json!({"jobTemplate": {"spec": spec}});
+        } else if kind == "services" {
+            spec = json!({});
         }
         let object = json!({"metadata": {"name": "w"}, "spec": merge_patch(&spec, &yaml(fields))});
         self.call("POST", kind, &object);
+    }
+
+    fn create_pod(&self, name: &str, fields: &str) {
+        let own = yaml(&format!(
+            "metadata: {{name: {name}}}, spec: {{nodeName: n1, {fields}}}"
+        ));
+        self.call("POST", "pods", &merge_patch(&yaml(TEMPLATE), &own));
+        let status = json!({"status": {"podIP": name.replace('p', "192.0.2.")}});
+        self.call("MERGE", &format!("pods/{name}/status"), &status);
     }
 
     fn report(&self, verb: &str, prefix: &str, code: i64) {
@@ -181,6 +204,7 @@ impl<'a> Scenario<'a> {
         show("metadata.ownerReferences");
         match kind {
             "events" => return vec![self.describe_event(object)],
+            "endpoints" | "endpointslices" => return describe_endpoints(kind, object),
             "pods" => {
                 show("status.phase metadata.finalizers metadata.deletionGracePeriodSeconds");
                 let container = &object["spec"]["containers"][0];
@@ -222,6 +246,7 @@ impl<'a> Scenario<'a> {
             "cronjobs" => &["jobs"],
             "statefulsets" => &["controllerrevisions", "persistentvolumeclaims"],
             "daemonsets" => &["controllerrevisions"],
+            "services" => &["endpoints", "endpointslices"],
             _ => &[],
         };
         let mut lines = Vec::new();
@@ -298,6 +323,23 @@ impl<'a> Scenario<'a> {
         }
         answers
     }
+}
+
+/// One line for the metadata, and one for each address, because their order is arbitrary.
+fn describe_endpoints(kind: &str, object: &Value) -> Vec<String> {
+    let [labels, owners, family] =
+        ["metadata.labels", "metadata.ownerReferences", "addressType"].map(|path| at(object, path));
+    let mut lines = vec![format!("{kind} {labels} {owners} {family}")];
+    for group in list(object, "subsets").iter().chain([object]) {
+        let mut ports: Vec<_> = list(group, "ports").iter().map(Value::to_string).collect();
+        ports.sort();
+        for field in ["addresses", "notReadyAddresses", "endpoints"] {
+            for address in list(group, field) {
+                lines.push(format!("{kind} {field} {address} {}", ports.join(" ")));
+            }
+        }
+    }
+    lines
 }
 
 fn mask_names(text: &str) -> String {

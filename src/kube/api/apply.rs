@@ -95,7 +95,7 @@ impl Writer<'_> {
     /// Without `force`, it would change fields of other owners.
     pub fn apply(&self, old: &Value, applied: &Value, force: bool) -> Result<Value, Conflicts> {
         let (shape, blank) = (self.resource.shape(), self.resource.blank());
-        let layout = shape.as_deref().map_or(Layout::Atomic, Layout::Struct);
+        let layout = Layout::root(self.resource, shape.as_deref());
         let old = if old.is_null() { &blank } else { old };
         let mut owners = owners::read(old);
         if owners.is_empty() {
@@ -163,6 +163,7 @@ impl Writer<'_> {
         let reset: &[&str] = match self.subresource {
             "status" if self.resource.is(&resources::DEPLOYMENTS) => &["spec", "metadata.labels"],
             "status" if is_request => &["spec", "status.conditions"],
+            "status" if !self.resource.is_builtin() => &["spec", "metadata"],
             "status" => &["spec"],
             "approval" => &["spec", "status.certificate"],
             _ if self.resource.has_subresource("status") => &["status"],
@@ -233,7 +234,7 @@ impl Writer<'_> {
 
 fn compare(resource: &Resource, old: &Value, new: &Value) -> Difference {
     let shape = resource.shape();
-    let layout = shape.as_deref().map_or(Layout::Atomic, Layout::Struct);
+    let layout = Layout::root(resource, shape.as_deref());
     layout.compare(Some(old), Some(new))
 }
 

@@ -7,6 +7,7 @@ use serde_json::{Map, Value, json};
 
 use crate::resources::{Registry, Resource};
 use crate::schema;
+use crate::schema::structural::{self, INT_OR_STRING};
 
 const PATCH_TYPES: [&str; 4] = [
     "application/apply-patch+yaml",
@@ -19,12 +20,17 @@ const PATCH_TYPES: [&str; 4] = [
 /// (`#/components/schemas/` or `#/definitions/`).
 pub fn definitions(resources: &[&Resource], base: &str) -> Map<String, Value> {
     let mut generator = schemars::SchemaGenerator::default();
-    let mut roots = Map::new();
+    let (mut roots, mut custom) = (Map::new(), Map::new());
     for resource in resources {
         if let Some(schema) = &resource.schema {
             let mut definition = schema.generate(&mut generator);
             definition["x-kubernetes-group-version-kind"] = json!([kind_of(resource)]);
-            roots.insert(schema.name().into_owned(), definition);
+            if resource.is_builtin() {
+                roots.insert(schema.name().into_owned(), definition);
+            } else {
+                polish_custom(resource, &mut definition, base);
+                custom.insert(schema.name().into_owned(), definition);
+            }
         }
     }
     let mut definitions = generator.take_definitions(true);
@@ -33,7 +39,25 @@ pub fn definitions(resources: &[&Resource], base: &str) -> Map<String, Value> {
         polish(definition, base);
         merge_rules(name, definition);
     }
-    definitions
+    custom.append(&mut definitions);
+    custom
+}
+
+fn polish_custom(resource: &Resource, definition: &mut Value, base: &str) {
+    structural::rewrite(definition, &|schema| {
+        if schema.get("$ref").is_some() {
+            polish(schema, base);
+        } else if base == "#/definitions/" {
+            structural::downgrade(schema);
+        }
+    });
+    if !resource.selectable_fields.is_empty() {
+        let fields = resource
+            .selectable_fields
+            .iter()
+            .map(|path| json!({"fieldPath": path}));
+        definition["x-kubernetes-selectable-fields"] = fields.collect();
+    }
 }
 
 /// Only built-in kinds take strategic merge patches.
@@ -69,7 +93,9 @@ fn polish(value: &mut Value, base: &str) {
                     map.insert("$ref".to_string(), json!(target));
                 }
             }
-            if map.remove("x-kubernetes-int-or-string").is_some() {
+            // In `JSONSchemaProps`, this is also the name of a property.
+            if map.get(INT_OR_STRING).is_some_and(Value::is_boolean) {
+                map.remove(INT_OR_STRING);
                 map.insert("type".to_string(), json!("string"));
                 map.insert("format".to_string(), json!("int-or-string"));
             }

@@ -24,6 +24,11 @@ pub enum ProtobufError {
     /// A kind that is not known here.
     #[error("no kind is registered for the type in the message")]
     UnknownKind,
+    /// Their schemas are recursive, which [`Struct`] can't express.
+    #[error(
+        "CustomResourceDefinitions in protobuf are not supported by this API server; send JSON"
+    )]
+    Definition,
     /// The message exceeds the caller's limit.
     #[error("document contains too many values")]
     TooLarge,
@@ -116,6 +121,9 @@ pub fn decode(bytes: &[u8], mut max_values: usize) -> Result<Value, ProtobufErro
             (2, Wire::Bytes(bytes)) => raw = bytes,
             _ => {}
         }
+    }
+    if kind == "CustomResourceDefinition" {
+        return Err(ProtobufError::Definition);
     }
     let root = if kind == "DeleteOptions" {
         Some(schema::delete_options())

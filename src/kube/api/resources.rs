@@ -11,12 +11,13 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use crate::object::set;
-use crate::schema::{self, DecodeError, Schema, Struct};
+use crate::schema::{self, DecodeError, Schema, Struct, structural};
 use crate::table::Printer;
 use crate::validate::Validation;
 
 mod builder;
 mod builtin;
+pub mod custom;
 pub mod discovery;
 mod registry;
 mod write;
@@ -42,9 +43,9 @@ pub struct Resource {
     pub namespaced: bool,
     /// Categories such as `all`.
     pub categories: Vec<String>,
-    /// Subresources, in alphabetical order.
+    /// Subresources, in discovery order.
     pub subresources: Vec<Subresource>,
-    /// Verbs, in alphabetical order.
+    /// Verbs, in discovery order.
     pub verbs: Vec<String>,
     /// Path below `/registry/`, without slashes at the ends. Empty for kinds that are never
     /// stored (reviews, bindings) and for kinds known only from discovery.
@@ -63,6 +64,8 @@ pub struct Resource {
     pub needs_resource_version: bool,
     /// Its table columns.
     pub printer: Printer,
+    /// Set if a CustomResourceDefinition defines the kind.
+    pub custom: Option<custom::Custom>,
     pub(crate) schema: Option<Schema>,
     defaults: fn(&mut Value),
     strategy: crate::strategy::Strategy,
@@ -146,6 +149,7 @@ impl Resource {
             has_generation: false,
             keeps_initial_status: false,
             expires: false,
+            custom: None,
             schema: None,
             printer: Printer::default(),
             defaults: |_| {},
@@ -227,11 +231,19 @@ impl Resource {
         self.schema.as_ref().map(Schema::root)
     }
 
+    /// The OpenAPI schema of a custom kind.
+    pub(crate) fn structural(&self) -> Option<&Value> {
+        self.schema.as_ref()?.structural()
+    }
+
     /// Decodes `object` in place, and returns the paths of the unknown fields that it removed.
     ///
     /// # Errors
     /// A field has the wrong type.
     pub fn decode(&self, object: &mut Value) -> Result<Vec<String>, DecodeError> {
+        if let Some(schema) = self.structural() {
+            return structural::decode(schema, object);
+        }
         self.shape()
             .map_or(Ok(Vec::new()), |shape| schema::decode_as(&shape, object))
     }
@@ -246,7 +258,12 @@ impl Resource {
     /// Fills in the defaults of a decoded object in its stored version, and adds or drops zero
     /// values as Kubernetes' JSON does.
     pub fn apply_defaults(&self, object: &mut Value) {
-        if let Some(shape) = self.stored_version().shape() {
+        if let Some(schema) = self.structural() {
+            structural::apply_defaults(schema, object);
+            if let Some(metadata) = object.get_mut("metadata") {
+                crate::defaults::normalize(schema::object_meta(), metadata);
+            }
+        } else if let Some(shape) = self.stored_version().shape() {
             crate::defaults::normalize(&shape, object);
         }
         (self.defaults)(object);
@@ -280,18 +297,26 @@ impl Resource {
             return object;
         }
         let mut object = object.clone();
-        if !self.is_builtin() {
-            // It may have been written through another version of the kind.
-            set(&mut object, "apiVersion", self.api_version().into());
+        if let Some(custom) = &self.custom {
+            custom.load(&mut object);
+            custom.convert(&mut object, &self.api_version());
         }
         object
     }
 
-    /// Converts an object of this resource's version to the one in etcd.
+    /// Converts an object of this resource's version to the one in etcd. Custom objects are
+    /// validated in their own version, and are left to [`Resource::encode`].
     pub fn to_stored(&self, object: Value) -> Value {
         match &self.conversion {
             Some(conversion) => (conversion.to_storage)(&object),
             None => object,
+        }
+    }
+
+    /// The last step before a write: converts a custom object to its storage version.
+    pub fn encode(&self, object: &mut Value) {
+        if let Some(custom) = &self.custom {
+            custom.convert(object, &custom.storage_version);
         }
     }
 

@@ -3,13 +3,15 @@
 //! quantities. They also provide the merge rules of list fields.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use go::json::type_name as json_name;
 use serde_json::{Map, Value};
 
+mod nested;
 mod rules;
 mod source;
+pub(crate) mod structural;
 
 pub use rules::{ListRule, apply_keys, is_atomic, list_rule, replaced, retains_keys};
 pub(crate) use source::Schema;
@@ -73,6 +75,13 @@ pub fn delete_options() -> Arc<Struct> {
     SCHEMA.root()
 }
 
+/// The fields of `metadata`.
+pub(crate) fn object_meta() -> &'static Struct {
+    use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+    static SHAPE: LazyLock<Arc<Struct>> = LazyLock::new(|| Schema::of::<ObjectMeta>().root());
+    &SHAPE
+}
+
 /// Decodes `object` in place. Unknown fields are removed, and their paths are returned in the
 /// order they were found.
 pub fn decode_as(root: &Struct, object: &mut Value) -> Result<Vec<String>, DecodeError> {
@@ -102,10 +111,8 @@ fn decode_struct(
             format!("{path}.{name}")
         };
         let Some(kind) = this.fields.get(&name) else {
-            if !this.keeps_unknown {
-                map.remove(&name);
-                unknown.push(field_path);
-            }
+            map.remove(&name);
+            unknown.push(field_path);
             continue;
         };
         let Some(value) = map.get_mut(&name) else {
@@ -124,6 +131,9 @@ fn decode_struct(
         if empty {
             map.remove(&name);
         }
+    }
+    if this.short() == "JSONSchemaProps" {
+        nested::decode(this, map, path, unknown)?;
     }
     Ok(())
 }

@@ -36,6 +36,8 @@ enum Source {
     Created,
     /// A JSONPath without the braces.
     Path(String),
+    /// An entry of `additionalPrinterColumns`.
+    Custom(Value),
     /// The kind's [`Cells`].
     Computed,
 }
@@ -51,6 +53,18 @@ impl Column {
         }
     }
 
+    /// A column of a CustomResourceDefinition; `None` if its path is invalid.
+    pub(crate) fn custom(entry: &Value) -> Option<Column> {
+        parse_path(text(entry, "jsonPath")).ok()?;
+        let mut column = Column::new(text(entry, "name"), text(entry, "type"));
+        column.priority = int(entry, "priority")
+            .unwrap_or(0)
+            .try_into()
+            .unwrap_or(u8::MAX);
+        column.source = Source::Custom(entry.clone());
+        Some(column)
+    }
+
     /// Takes the cells from a JSONPath such as `.spec.size`. A missing field gives null.
     pub fn at(mut self, path: &str) -> Column {
         self.source = Source::Path(path.to_owned());
@@ -64,10 +78,21 @@ impl Column {
     }
 
     fn definition(&self) -> Value {
-        let is_name = self.source == Source::Name || self.name == "Attacher";
+        let format = match &self.source {
+            Source::Custom(entry) => text(entry, "format"),
+            source if *source == Source::Name || self.name == "Attacher" => "name",
+            _ => "",
+        };
         let mut known = include_str!("table/descriptions.txt").lines();
         let description = match &self.source {
             Source::Path(path) => Some(format!("The value of {path}.")),
+            Source::Custom(entry) => Some(match text(entry, "description") {
+                "" => format!(
+                    "Custom resource definition column (in JSONPath format): {}",
+                    text(entry, "jsonPath")
+                ),
+                given => given.to_owned(),
+            }),
             _ => known.find_map(|line| {
                 Some(
                     line.strip_prefix(&*self.name)?
@@ -76,7 +101,7 @@ impl Column {
                 )
             }),
         };
-        json!({"name": self.name, "type": self.kind, "format": if is_name { "name" } else { "" },
+        json!({"name": self.name, "type": self.kind, "format": format,
             "description": description.unwrap_or_default(), "priority": self.priority})
     }
 
@@ -92,6 +117,24 @@ impl Column {
                         json!(crate::time::age(time, now))
                     }
                     value => value.clone(),
+                }
+            }
+            Source::Custom(entry) => {
+                let found = parse_path(text(entry, "jsonPath"))
+                    .ok()?
+                    .find(object)
+                    .ok()?;
+                match (&*self.kind, found.first()?.first()?) {
+                    ("string", value) => crate::jsonpath::to_text(value).into(),
+                    ("integer", value) => value.as_i64().unwrap_or(value.as_f64()? as i64).into(),
+                    ("number", value @ Value::Number(_)) | ("boolean", value @ Value::Bool(_)) => {
+                        value.clone()
+                    }
+                    ("date", Value::String(time)) => match crate::time::parse(time) {
+                        Some(_) => crate::time::age(time, now).into(),
+                        None => "<invalid>".into(),
+                    },
+                    _ => return None,
                 }
             }
             Source::Computed => return None,

@@ -47,6 +47,7 @@ pub(crate) fn of(definition: &str) -> &'static [Tag] {
     });
     let name = definition
         .trim_start_matches("io.k8s.api.")
+        .trim_start_matches("io.k8s.apiextensions-apiserver.pkg.apis.")
         .trim_start_matches("io.k8s.apimachinery.pkg.apis.");
     STRUCTS.get(name).map_or(&[], Vec::as_slice)
 }

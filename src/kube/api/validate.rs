@@ -17,6 +17,7 @@ pub(crate) mod claim;
 pub(crate) mod class;
 pub(crate) mod config;
 mod container;
+pub(crate) mod custom;
 pub(crate) mod endpoints;
 mod env;
 pub(crate) mod event;

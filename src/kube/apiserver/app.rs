@@ -41,12 +41,17 @@ pub struct Settings {
     pub max_token_seconds: i64,
 }
 
+/// The kinds of each CustomResourceDefinition by its name, with what they were built from.
+pub type Served = std::collections::BTreeMap<String, (Value, Vec<Arc<Resource>>)>;
+
 /// The server's shared parts.
 pub struct App {
     /// Settings.
     pub settings: Settings,
     /// The kinds that are served.
     pub kinds: Kinds,
+    /// Held while the definitions are synced.
+    pub definitions: tokio::sync::Mutex<Served>,
     /// Storage.
     pub etcd: Etcd,
     pub caches: Arc<Caches>,
@@ -96,14 +101,6 @@ impl App {
     /// The cache of a resource.
     pub fn cache(&self, resource: &Resource) -> Arc<Cache> {
         self.caches.of(resource)
-    }
-
-    /// Drops the caches of kinds as they are removed. Runs for as long as the server does.
-    pub async fn drop_unused_caches(self: Arc<Self>) {
-        let mut changes = self.kinds.subscribe();
-        while changes.changed().await.is_ok() {
-            self.caches.retain(&self.kinds.current());
-        }
     }
 
     /// A resource's cache, after briefly waiting for it to catch up with etcd.

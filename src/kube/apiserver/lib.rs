@@ -11,6 +11,7 @@ mod bootstrap;
 mod cache;
 mod caches;
 mod config_file;
+mod definitions;
 mod encryption;
 mod etcd;
 mod filters;
@@ -27,5 +28,4 @@ mod status;
 mod user;
 mod webhook;
 
-pub use kinds::Kinds;
-pub use run::{embedded, run_apiserver};
+pub use run::run_apiserver;

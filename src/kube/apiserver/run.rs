@@ -27,7 +27,7 @@ use crate::etcd::Etcd;
 use crate::filters::{self, Peer};
 use crate::fresh::Fresh;
 use crate::kinds::Kinds;
-use crate::{admission, bootstrap};
+use crate::{admission, bootstrap, definitions};
 
 mod certificates;
 mod checks;
@@ -156,23 +156,7 @@ const FLAGS: Table = Table {
 /// Runs `kube-apiserver`.
 pub fn run_apiserver(args: Vec<OsString>) -> ExitCode {
     component::run("kube-apiserver", args, FLAGS, |flags| {
-        Box::pin(serve(
-            flags,
-            Kinds::default(),
-            Box::pin(component::terminated()),
-        ))
-    })
-}
-
-/// Runs the server on the caller's runtime until that shuts down, and leaves signals alone. The
-/// caller changes what is served through `kinds`. `args` doesn't include the program's name.
-///
-/// # Errors
-/// The flags are invalid or the port is taken.
-pub fn embedded(args: Vec<String>, kinds: Kinds) -> BoxFuture<'static, Result<(), String>> {
-    Box::pin(async move {
-        let flags = FLAGS.parse(component::version().release, &args)?;
-        serve(flags, kinds, Box::pin(std::future::pending())).await
+        Box::pin(serve(flags, Box::pin(component::terminated())))
     })
 }
 
@@ -276,7 +260,7 @@ fn tokens(flags: &Flags) -> Result<Tokens, String> {
     .map_err(|e| format!("service account keys: {e}"))
 }
 
-fn build(flags: &Flags, kinds: Kinds) -> Result<(App, Fresh<ServerConfig>), String> {
+fn build(flags: &Flags) -> Result<(App, Fresh<ServerConfig>), String> {
     let settings = settings(flags)?;
     let etcd = etcd_client(flags)?;
     let caches = Caches::new(etcd.clone());
@@ -293,7 +277,8 @@ fn build(flags: &Flags, kinds: Kinds) -> Result<(App, Fresh<ServerConfig>), Stri
         auditor: Auditor::new(flags)?,
         admission: admission::configure(flags)?,
         settings,
-        kinds,
+        kinds: Kinds::default(),
+        definitions: tokio::sync::Mutex::default(),
         etcd,
         caches,
         kubelet_tls,
@@ -304,10 +289,10 @@ fn build(flags: &Flags, kinds: Kinds) -> Result<(App, Fresh<ServerConfig>), Stri
     Ok((app, server))
 }
 
-async fn serve(flags: Flags, kinds: Kinds, mut stop: BoxFuture<'static, ()>) -> Result<(), String> {
+async fn serve(flags: Flags, mut stop: BoxFuture<'static, ()>) -> Result<(), String> {
     checks::check(&flags)?;
     klog::info(&format!("Version: {}", component::version()));
-    let (app, tls_config) = build(&flags, kinds)?;
+    let (app, tls_config) = build(&flags)?;
     let app = Arc::new(app);
     let bind = flags.get("bind-address").unwrap_or("0.0.0.0");
     let address: SocketAddr = format!("{bind}:{}", app.settings.port)
@@ -323,7 +308,7 @@ async fn serve(flags: Flags, kinds: Kinds, mut stop: BoxFuture<'static, ()>) -> 
         format!("failed to create listener: failed to listen on {address}: {why}")
     })?;
     fill_caches(&app).await;
-    tokio::spawn(Arc::clone(&app).drop_unused_caches());
+    definitions::start(&app).await;
     let interval = Duration::from_millis(flags.duration_ms("etcd-compaction-interval", 300_000));
     tokio::spawn(app.etcd.clone().compact_every(interval));
     // Clients that arrive before the default roles exist would be refused, and back off.
@@ -385,6 +370,7 @@ async fn fill_caches(app: &App) {
         &resources::SERVICES,
         &resources::PODS,
         &resources::NAMESPACES,
+        &resources::CUSTOM_RESOURCE_DEFINITIONS,
         &resources::RESOURCE_QUOTAS,
         &resources::MUTATING_WEBHOOK_CONFIGURATIONS,
         &resources::VALIDATING_WEBHOOK_CONFIGURATIONS,

@@ -95,6 +95,12 @@ impl Client {
     ) -> BoxFuture<'a, Result<Response<Incoming>>> {
         Box::pin(async move {
             let mut request = self.request(&method, path, headers, body)?;
+            if let Some(file) = &self.0.config.token_file
+                && let Ok(token) = std::fs::read_to_string(file)
+                && let Ok(value) = format!("Bearer {}", token.trim()).parse()
+            {
+                request.headers_mut().insert(header::AUTHORIZATION, value);
+            }
             if let Some(account) = &self.1
                 && let Ok(value) = account.authorization().await?.parse()
             {

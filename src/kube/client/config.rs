@@ -1,6 +1,6 @@
 //! Where the API server is and how to authenticate, like client-go's `rest.Config`.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
@@ -19,6 +19,8 @@ pub struct Config {
     pub base_path: String,
     /// Sent with every request.
     pub headers: Vec<(&'static str, String)>,
+    /// Read for every request, because the kubelet rotates it. Overrides the token in `headers`.
+    pub token_file: Option<PathBuf>,
     /// The limit for a request, including its body; `None` waits forever.
     pub timeout: Option<Duration>,
     /// Use one HTTP/2 connection, which suits programs with many watches. HTTP/1.1 starts
@@ -35,6 +37,7 @@ impl Config {
             dialer,
             base_path: String::new(),
             headers: vec![("user-agent", agent.to_owned())],
+            token_file: None,
             timeout: None,
             http2: false,
             on_warning: None,
@@ -63,6 +66,9 @@ impl Config {
         config.base_path = base_path.to_owned();
         if let Some(credentials) = authorization(&context.user)? {
             config.headers.push(("authorization", credentials));
+        }
+        if field(&context.user, "token").is_none() {
+            config.token_file = field(&context.user, "tokenFile").map(PathBuf::from);
         }
         Ok(config)
     }
@@ -93,7 +99,35 @@ impl Config {
         if !credentials {
             context.user.clear();
         }
-        let mut config = Self::from_context(&context, agent).map_err(|e| invalid(&e))?;
+        Self::long_running(&context, agent).map_err(|e| invalid(&e))
+    }
+
+    /// Like [`Config::from_kubeconfig`], for a Pod's service account and the `kubernetes` Service.
+    /// Fails as client-go's `InClusterConfig` does outside a Pod, or without a token.
+    pub fn in_cluster(agent: &str) -> Result<Self> {
+        const ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
+        let [Ok(host), Ok(port)] =
+            ["KUBERNETES_SERVICE_HOST", "KUBERNETES_SERVICE_PORT"].map(std::env::var)
+        else {
+            return fail(
+                "unable to load in-cluster configuration, KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT must be defined",
+            );
+        };
+        let token = format!("{ACCOUNT}/token");
+        tls::read_file(Path::new(&token)).map_err(Error::Config)?;
+        let mut context = Chosen::default();
+        let Chosen { cluster, user, .. } = &mut context;
+        cluster.insert("server".into(), format!("https://{host}:{port}").into());
+        cluster.insert(
+            "certificate-authority".into(),
+            format!("{ACCOUNT}/ca.crt").into(),
+        );
+        user.insert("tokenFile".into(), token.into());
+        Self::long_running(&context, agent)
+    }
+
+    fn long_running(context: &Chosen, agent: &str) -> Result<Self> {
+        let mut config = Self::from_context(context, agent)?;
         config.http2 = true;
         config.dialer.timeout = Duration::from_secs(5);
         config.timeout = Some(Duration::from_secs(30));

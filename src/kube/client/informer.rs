@@ -134,7 +134,8 @@ impl Store {
         }
     }
 
-    fn replace(&self, items: Vec<Value>) {
+    /// Makes `items` the only objects, as a new list does.
+    pub fn replace(&self, items: Vec<Value>) {
         let keys: HashSet<String> = items.iter().map(object::key).collect();
         let gone: Vec<String> = self
             .items

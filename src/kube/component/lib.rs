@@ -9,6 +9,7 @@ use std::pin::Pin;
 use std::process::ExitCode;
 
 use kube_api::flags::{self, gates};
+use tokio::runtime::Builder;
 
 pub mod health;
 mod host;
@@ -29,15 +30,28 @@ pub fn run(
     table: flags::Table,
     work: fn(flags::Flags) -> Work,
 ) -> ExitCode {
+    run_on(
+        Builder::new_multi_thread().worker_threads(2),
+        name,
+        args,
+        table,
+        work,
+    )
+}
+
+/// Like [`run`], on a runtime of the caller's choice.
+pub fn run_on(
+    runtime: &mut Builder,
+    name: &'static str,
+    args: Vec<OsString>,
+    table: flags::Table,
+    work: fn(flags::Flags) -> Work,
+) -> ExitCode {
     let flags = match parse(name, &args, table) {
         Ok(flags) => flags,
         Err(code) => return code,
     };
-    let runtime = match tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(2)
-        .enable_all()
-        .build()
-    {
+    let runtime = match runtime.enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => {
             eprintln!("Error: {name}: cannot start the async runtime: {error}");

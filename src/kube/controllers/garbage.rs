@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::Shared;
 
-/// The kinds whose objects are collected.
+/// The built-in kinds whose objects are collected. All custom kinds are, too.
 static COLLECTED: &[&LazyLock<Arc<Resource>>] = &[
     &resources::PODS,
     &resources::NODES,
@@ -37,58 +37,88 @@ static COLLECTED: &[&LazyLock<Arc<Resource>>] = &[
     &resources::CERTIFICATE_SIGNING_REQUESTS,
     &resources::STORAGE_CLASSES,
     &resources::CLUSTER_ROLES,
+    &resources::CUSTOM_RESOURCE_DEFINITIONS,
 ];
 
 fn stores(shared: &Shared) -> Vec<Arc<Store>> {
-    COLLECTED.iter().map(|kind| shared.store(kind)).collect()
+    COLLECTED
+        .iter()
+        .map(|kind| shared.store(kind))
+        .chain(shared.custom.stores())
+        .collect()
 }
 
 /// Starts the controller.
 pub fn start(shared: &Arc<Shared>) {
     let queue = Queue::new();
     for store in &stores(shared) {
-        let (wake, kind) = (Arc::clone(&queue), store.resource.qualified());
-        let others: Vec<Arc<Store>> = stores(shared);
-        store.on_change(move |old, new| match (old, new) {
-            (_, Some(object)) => {
-                let owned = !list(object, "metadata.ownerReferences").is_empty();
-                if owned || object::deleting(object) {
-                    wake.add(format!("{kind} {}", object::key(object)));
-                }
-            }
-            (Some(object), None) => {
-                for store in &others {
-                    for item in dependents(store, object) {
-                        wake.add(format!(
-                            "{} {}",
-                            store.resource.qualified(),
-                            object::key(&item)
-                        ));
-                    }
-                }
-                // This may unblock an owner that is waiting for its dependents.
-                for owner in list(object, "metadata.ownerReferences") {
-                    if let Some(resource) = resources::Registry::builtin()
-                        .by_kind(text(owner, "apiVersion"), text(owner, "kind"))
-                    {
-                        let key = if resource.namespaced {
-                            format!("{}/{}", object::namespace(object), text(owner, "name"))
-                        } else {
-                            text(owner, "name").to_string()
-                        };
-                        wake.add(format!("{} {key}", resource.qualified()));
-                    }
-                }
-            }
-            (None, None) => {}
-        });
+        watch(shared, &queue, store);
     }
+    let (all, wake) = (Arc::clone(shared), Arc::clone(&queue));
+    shared.custom.on_new(move |store| watch(&all, &wake, store));
     let shared = Arc::clone(shared);
     let again = Arc::clone(&queue);
     work("garbage", &queue, 4, move |item| {
         let (shared, again) = (Arc::clone(&shared), Arc::clone(&again));
         async move { sync(&shared, &again, &item).await }
     });
+}
+
+fn watch(shared: &Arc<Shared>, queue: &Arc<Queue>, store: &Store) {
+    let (shared, queue, kind) = (
+        Arc::clone(shared),
+        Arc::clone(queue),
+        Arc::clone(&store.resource),
+    );
+    let wake = move |kind: &Resource, key: String| queue.add(format!("{} {key}", kind.qualified()));
+    store.on_change(move |old, new| match (old, new) {
+        (_, Some(object)) => {
+            if !list(object, "metadata.ownerReferences").is_empty() || object::deleting(object) {
+                wake(&kind, object::key(object));
+            }
+        }
+        (Some(object), None) => {
+            for store in stores(&shared) {
+                for item in dependents(&store, object) {
+                    wake(&store.resource, object::key(&item));
+                }
+            }
+            // This may unblock an owner that is waiting for its dependents.
+            for owner in list(object, "metadata.ownerReferences") {
+                if let Some((kind, key)) = locate(&shared, object, owner) {
+                    wake(&kind, key);
+                }
+            }
+        }
+        (None, None) => {}
+    });
+}
+
+/// The kind and key of one of an object's owners; `None` if the kind is unknown.
+fn locate(shared: &Shared, object: &Value, owner: &Value) -> Option<(Arc<Resource>, String)> {
+    let [version, kind, name] = ["apiVersion", "kind", "name"].map(|field| text(owner, field));
+    let resource = match resources::Registry::builtin().by_kind(version, kind) {
+        Some(builtin) => Arc::clone(builtin),
+        None => shared.custom.find(version.split_once('/')?.0, kind)?,
+    };
+    let key = if resource.namespaced {
+        format!("{}/{name}", object::namespace(object))
+    } else {
+        name.to_owned()
+    };
+    Some((resource, key))
+}
+
+/// The informer of a kind such as `deployments.apps`; `None` if it isn't collected.
+fn store_of(shared: &Shared, kind: &str) -> Option<Arc<Store>> {
+    match COLLECTED.iter().find(|one| one.qualified() == kind) {
+        Some(builtin) => Some(shared.store(builtin)),
+        None => shared
+            .custom
+            .stores()
+            .into_iter()
+            .find(|store| store.resource.qualified() == kind),
+    }
 }
 
 /// The objects of a store that name `owner` as theirs.
@@ -119,10 +149,14 @@ async fn sync(shared: &Arc<Shared>, queue: &Arc<Queue>, item: &str) -> Result<()
         return Ok(());
     };
     // An owner can be of a kind that isn't collected.
-    let Some(resource) = COLLECTED.iter().find(|one| one.qualified() == kind) else {
+    let Some(store) = store_of(shared, kind) else {
         return Ok(());
     };
-    let store = shared.store(resource);
+    // Until then, custom kinds are unknown.
+    shared
+        .store(&resources::CUSTOM_RESOURCE_DEFINITIONS)
+        .synced()
+        .await;
     let Some(object) = store.get(key) else {
         return Ok(());
     };
@@ -140,34 +174,28 @@ async fn sync(shared: &Arc<Shared>, queue: &Arc<Queue>, item: &str) -> Result<()
 
 /// Whether an owner is there: in its store, or else on the server.
 async fn owner_lives(shared: &Shared, object: &Value, owner: &Value) -> Result<bool> {
-    let Some(resource) =
-        resources::Registry::builtin().by_kind(text(owner, "apiVersion"), text(owner, "kind"))
-    else {
+    let Some((resource, key)) = locate(shared, object, owner) else {
         // Assume that an owner of an unknown kind exists.
         return Ok(true);
     };
-    let namespace = if resource.namespaced {
-        object::namespace(object)
-    } else {
-        ""
-    };
-    let name = text(owner, "name");
-    let key = if namespace.is_empty() {
-        name.to_string()
-    } else {
-        format!("{namespace}/{name}")
-    };
-    let uid = text(owner, "uid");
-    let known = COLLECTED.iter().find(|kind| kind.is(resource));
-    if known
-        .and_then(|kind| shared.store(kind).get(&key))
-        .is_some_and(|o| object::uid(&o) == uid)
-    {
+    let (name, uid) = (text(owner, "name"), text(owner, "uid"));
+    let cached = store_of(shared, &resource.qualified()).and_then(|store| store.get(&key));
+    if cached.is_some_and(|found| object::uid(&found) == uid) {
         return Ok(true);
     }
-    match shared.client.get(resource, namespace, name).await {
+    // A 404 without the name can mean that this server doesn't serve the version at the moment.
+    let is_final = |message: String| {
+        resource.is_builtin()
+            || message.contains(&go::quote(name))
+            || shared.custom.was_deleted(&resource)
+    };
+    match shared
+        .client
+        .get(&resource, object::namespace(object), name)
+        .await
+    {
         Ok(found) => Ok(object::uid(&found) == uid),
-        Err(error) if error.is_not_found() => Ok(false),
+        Err(error) if error.is_not_found() && is_final(error.to_string()) => Ok(false),
         Err(error) => Err(error),
     }
 }

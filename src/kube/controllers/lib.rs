@@ -22,6 +22,7 @@ mod aggregation;
 mod cidr;
 mod claim;
 mod cronjob;
+mod custom;
 mod daemonset;
 mod deployment;
 mod disruption;
@@ -65,6 +66,16 @@ const CONTROLLERS: &[(&str, &str, Start)] = &[
     ("deployment", "deployment-controller", deployment::start),
     ("disruption", "disruption-controller", disruption::start),
     ("endpoints", "endpoint-controller", endpoints::start),
+    (
+        "endpointslice",
+        "endpointslice-controller",
+        endpoints::slices::start,
+    ),
+    (
+        "endpointslice-mirroring",
+        "endpointslicemirroring-controller",
+        endpoints::mirroring::start,
+    ),
     (
         "garbage-collector",
         "generic-garbage-collector",
@@ -182,6 +193,7 @@ struct Shared {
     events: Recorder,
     settings: Arc<Settings>,
     stores: Arc<Mutex<Vec<Arc<Store>>>>,
+    custom: Arc<custom::CustomKinds>,
     /// Set once all controllers have added their handlers; informers wait for it.
     started: watch::Sender<bool>,
 }
@@ -334,8 +346,11 @@ async fn manage(flags: Flags) -> Result<(), String> {
         accounts: accounts.into(),
         settings: Arc::new(settings),
         stores: Arc::default(),
+        custom: Arc::default(),
         started: watch::Sender::new(false),
     });
+    let definitions = shared.store(&kube_api::resources::CUSTOM_RESOURCE_DEFINITIONS);
+    shared.custom.follow(&definitions, shared.manager.clone());
     for (name, account, start) in CONTROLLERS {
         if shared.settings.on(&format!("{name}-controller")) {
             start(&Arc::new(Shared {

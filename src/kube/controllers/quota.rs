@@ -39,6 +39,13 @@ pub fn start(shared: &Arc<Shared>) {
             wake.add(object::namespace(new));
         }
     });
+    let (wake, all) = (Arc::clone(&queue), Arc::clone(&quotas));
+    shared.custom.on_new(move |store| {
+        recount_on_change(store, &wake);
+        all.all()
+            .iter()
+            .for_each(|quota| wake.add(format!("{RAISE}{}", object::namespace(quota))));
+    });
     let controller = Arc::new(Controller {
         shared: Arc::clone(shared),
         queue: Arc::clone(&queue),
@@ -92,14 +99,28 @@ impl Controller {
 
     async fn count(&self, own: &Value) -> Amounts {
         let mut used = Amounts::new();
-        for kind in Registry::builtin().stored() {
+        let builtin = Registry::builtin()
+            .stored()
+            .into_iter()
+            .map(|kind| (kind, None));
+        let custom = self
+            .shared
+            .custom
+            .stores()
+            .into_iter()
+            .map(|store| (Arc::clone(&store.resource), Some(store)));
+        for (kind, custom) in builtin.chain(custom).collect::<Vec<_>>() {
             let names = quota::names(own, "spec.hard", &kind);
             if names.is_empty() || !quota::is_countable(&kind) {
                 continue;
             }
             used.extend(names.iter().map(|name| (name.clone(), Quantity::ZERO)));
-            let store = self.watch(&kind);
-            store.synced().await;
+            let store = custom.unwrap_or_else(|| self.watch(&kind));
+            // A custom kind's informer may be stopped first. Objects that it lists later are added then.
+            tokio::select! {
+                () = store.synced() => {}
+                () = tokio::time::sleep(Duration::from_secs(2)), if !kind.is_builtin() => {}
+            }
             for item in store.in_namespace(object::namespace(own)) {
                 if quota::in_scope(own, &kind, &item) {
                     let mut usage = quota::usage(&kind, &item, component::now());
@@ -114,21 +135,23 @@ impl Controller {
     fn watch(&self, kind: &Arc<Resource>) -> Arc<Store> {
         let store = self.shared.store(kind);
         if self.watched.lock().insert(kind.qualified()) {
-            let (wake, kind) = (Arc::clone(&self.queue), Arc::clone(kind));
-            let share = move |item: &Value| {
-                (
-                    quota::usage(&kind, item, component::now()),
-                    object::int(item, "spec.activeDeadlineSeconds"),
-                )
-            };
-            store.on_change(move |old, new| match (old, new) {
-                (None, Some(new)) => wake.add(format!("{RAISE}{}", object::namespace(new))),
-                (Some(old), _) if new.map(&share) != Some(share(old)) => {
-                    wake.add(object::namespace(old))
-                }
-                _ => {}
-            });
+            recount_on_change(&store, &self.queue);
         }
         store
     }
+}
+
+fn recount_on_change(store: &Store, queue: &Arc<Queue>) {
+    let (wake, kind) = (Arc::clone(queue), Arc::clone(&store.resource));
+    let share = move |item: &Value| {
+        (
+            quota::usage(&kind, item, component::now()),
+            object::int(item, "spec.activeDeadlineSeconds"),
+        )
+    };
+    store.on_change(move |old, new| match (old, new) {
+        (None, Some(new)) => wake.add(format!("{RAISE}{}", object::namespace(new))),
+        (Some(old), _) if new.map(&share) != Some(share(old)) => wake.add(object::namespace(old)),
+        _ => {}
+    });
 }

@@ -18,6 +18,10 @@ use super::Shared;
 /// A single queue key, because a freed volume could match any claim.
 const ALL: &str = "all";
 
+const NO_VOLUMES: &str =
+    "no persistent volumes available for this claim and no storage class is set";
+const NO_CONSUMER: &str = "waiting for first consumer to be created before binding";
+
 /// Starts the controller.
 pub fn start(shared: &Arc<Shared>) {
     let queue = Queue::new();
@@ -45,8 +49,8 @@ pub fn start(shared: &Arc<Shared>) {
     });
 }
 
-/// The events already recorded for pending claims, by UID and reason.
-type Told = Mutex<HashSet<(String, &'static str)>>;
+/// The events already recorded for pending claims, by UID and message.
+type Told = Mutex<HashSet<(String, String)>>;
 
 async fn sync(shared: &Shared, told: &Told) -> Result<()> {
     let (volumes, claims) = (
@@ -71,12 +75,16 @@ async fn sync(shared: &Shared, told: &Told) -> Result<()> {
         match best(claim, &volumes.all()) {
             // One failure must not hold up the other claims.
             Some(volume) => refused = refused.and(bind(shared, &volume, claim).await),
-            None if text(claim, "spec.storageClassName").is_empty() => {
-                let message =
-                    "no persistent volumes available for this claim and no storage class is set";
-                tell(shared, told, claim, "FailedBinding", message);
+            None => {
+                let named = volumes.get(text(claim, "spec.volumeName"));
+                let classes = shared.store(&resources::STORAGE_CLASSES);
+                let class = classes.get(text(claim, "spec.storageClassName"));
+                if let Some((reason, message)) =
+                    why_pending(claim, named.as_deref(), class.as_deref())
+                {
+                    tell(shared, told, claim, reason, &message);
+                }
             }
-            None => {}
         }
     }
     for volume in volumes.all() {
@@ -102,7 +110,8 @@ fn waits_for_a_pod(shared: &Shared, claim: &Value) -> Option<(&'static str, &'st
     let class = shared
         .store(&resources::STORAGE_CLASSES)
         .get(text(claim, "spec.storageClassName"))?;
-    let later = text(&class, "volumeBindingMode") == "WaitForFirstConsumer";
+    let later = text(&class, "volumeBindingMode") == "WaitForFirstConsumer"
+        && text(claim, "spec.volumeName").is_empty();
     let uses = |pod: &Value| {
         let volumes = list(pod, "spec.volumes").iter();
         let mut names = volumes.map(|v| text(v, "persistentVolumeClaim.claimName"));
@@ -111,21 +120,49 @@ fn waits_for_a_pod(shared: &Shared, claim: &Value) -> Option<(&'static str, &'st
     let pods = shared
         .store(&resources::PODS)
         .in_namespace(object::namespace(claim));
-    (later && !pods.iter().any(|pod| uses(pod))).then_some((
-        "WaitForFirstConsumer",
-        "waiting for first consumer to be created before binding",
-    ))
+    (later && !pods.iter().any(|pod| uses(pod))).then_some(("WaitForFirstConsumer", NO_CONSUMER))
 }
 
-/// Records why a claim is pending, once per reason.
-fn tell(shared: &Shared, told: &Told, claim: &Value, reason: &'static str, message: &str) {
-    if told.lock().insert((object::uid(claim).to_owned(), reason)) {
-        let claims = shared.store(&resources::PERSISTENT_VOLUME_CLAIMS);
-        shared.events.of("persistentvolume-controller").normal(
-            &claims.resource.typed(claim),
-            reason,
-            message,
-        );
+/// The event for a claim that no volume fits, given the volume and the class that it names.
+fn why_pending(
+    claim: &Value,
+    volume: Option<&Value>,
+    class: Option<&Value>,
+) -> Option<(&'static str, String)> {
+    let name = text(claim, "spec.volumeName");
+    if !name.is_empty() {
+        if !is_free_for(claim, volume?) {
+            let message = format!("volume {name:?} already bound to a different claim.");
+            return Some(("FailedBinding", message));
+        }
+        let why = mismatch(claim, volume?)?;
+        let message = format!("Cannot bind to requested volume {name:?}: {why}");
+        return Some(("VolumeMismatch", message));
+    }
+    let provisioner = class.map(|class| text(class, "provisioner"));
+    let message = match (text(claim, "spec.storageClassName"), provisioner) {
+        ("", _) => return Some(("FailedBinding", NO_VOLUMES.into())),
+        (name, None) => format!("storageclass.storage.k8s.io {name:?} not found"),
+        (_, Some(name @ "kubernetes.io/no-provisioner")) => {
+            format!("no volume plugin matched name: {name}")
+        }
+        _ => return None,
+    };
+    Some(("ProvisioningFailed", message))
+}
+
+/// Records why a claim is pending, once per message.
+fn tell(shared: &Shared, told: &Told, claim: &Value, reason: &str, message: &str) {
+    if told
+        .lock()
+        .insert((object::uid(claim).to_owned(), message.to_owned()))
+    {
+        let claim = resources::PERSISTENT_VOLUME_CLAIMS.typed(claim);
+        let events = shared.events.of("persistentvolume-controller");
+        match message {
+            NO_VOLUMES | NO_CONSUMER => events.normal(&claim, reason, message),
+            _ => events.warning(&claim, reason, message),
+        }
     }
 }
 
@@ -159,30 +196,45 @@ fn size(of: &Value) -> Option<Quantity> {
     of.get("storage")?.as_str().and_then(Quantity::parse)
 }
 
-fn fits(claim: &Value, volume: &Value) -> bool {
+fn is_free_for(claim: &Value, volume: &Value) -> bool {
     let owner = at(volume, "spec.claimRef");
-    let free = !owner.is_object()
+    !owner.is_object()
         || text(owner, "namespace") == object::namespace(claim)
             && text(owner, "name") == object::name(claim)
-            && ["", object::uid(claim)].contains(&text(owner, "uid"));
-    let named = text(claim, "spec.volumeName");
-    let wanted = size(at(claim, "spec.resources.requests"));
-    let modes = list(volume, "spec.accessModes");
+            && ["", object::uid(claim)].contains(&text(owner, "uid"))
+}
+
+/// The first of the claim's requirements that the volume doesn't meet.
+fn mismatch(claim: &Value, volume: &Value) -> Option<&'static str> {
     let mode = |object| match text(object, "spec.volumeMode") {
         "" => "Filesystem",
         mode => mode,
     };
+    let offers = |access| list(volume, "spec.accessModes").contains(access);
+    if size(at(volume, "spec.capacity")) < size(at(claim, "spec.resources.requests")) {
+        Some("requested PV is too small")
+    } else if text(claim, "spec.storageClassName") != text(volume, "spec.storageClassName") {
+        Some("storageClassName does not match")
+    } else if mode(claim) != mode(volume) {
+        Some("incompatible volumeMode")
+    } else if !list(claim, "spec.accessModes").iter().all(offers) {
+        Some("incompatible accessMode")
+    } else {
+        None
+    }
+}
+
+fn fits(claim: &Value, volume: &Value) -> bool {
     let selector = at(claim, "spec.selector");
-    free && !object::deleting(volume)
-        && (named.is_empty() || named == object::name(volume))
-        && text(claim, "spec.storageClassName") == text(volume, "spec.storageClassName")
-        && mode(claim) == mode(volume)
-        && size(at(volume, "spec.capacity")) >= wanted
-        && list(claim, "spec.accessModes")
-            .iter()
-            .all(|m| modes.contains(m))
-        && (selector.is_null()
-            || LabelSelector::from_object(selector).matches(at(volume, "metadata.labels")))
+    let is_wanted = match text(claim, "spec.volumeName") {
+        "" if selector.is_null() => true,
+        "" => LabelSelector::from_object(selector).matches(at(volume, "metadata.labels")),
+        named => named == object::name(volume),
+    };
+    is_wanted
+        && is_free_for(claim, volume)
+        && !object::deleting(volume)
+        && mismatch(claim, volume).is_none()
 }
 
 /// Binds a volume and a claim. The volume is written first, since other claims may compete for it.
@@ -266,6 +318,34 @@ mod tests {
         let reserved = [volumes[1].clone(), volume("mine", "5Gi", mine)];
         let found = best(&claim("1Gi", "ReadWriteOnce", ""), &reserved);
         assert_eq!(found.as_deref().map(object::name), Some("mine"));
+    }
+
+    #[test]
+    fn a_pending_claim_says_why() {
+        let mut claim = claim("2Gi", "ReadWriteMany", "fast");
+        let class = json!({"provisioner": "kubernetes.io/no-provisioner"});
+        for (class, end) in [
+            (None, "\"fast\" not found"),
+            (Some(&class), "no-provisioner"),
+        ] {
+            let (_, message) = why_pending(&claim, None, class).unwrap();
+            assert!(message.ends_with(end), "{message}");
+        }
+        claim["spec"]["volumeName"] = json!("v");
+        assert_eq!(why_pending(&claim, None, None), None);
+        for (size, spec, end) in [
+            (
+                "2Gi",
+                json!({"claimRef": {"uid": "u0"}}),
+                "different claim.",
+            ),
+            ("1Gi", json!({}), "too small"),
+            ("2Gi", json!({}), "storageClassName does not match"),
+            ("2Gi", json!({"storageClassName": "fast"}), "accessMode"),
+        ] {
+            let (_, message) = why_pending(&claim, Some(&volume("v", size, spec)), None).unwrap();
+            assert!(message.ends_with(end), "{message}");
+        }
     }
 
     #[test]

@@ -7,6 +7,12 @@ use serde_json::Value;
 use std::io::{Read as _, Write as _};
 use std::path::{Path, PathBuf};
 
+/// Returns the manifest at a URL, if it is available offline.
+pub type Download = fn(&str) -> Option<&'static str>;
+
+/// Set once, at startup.
+pub static DOWNLOAD: std::sync::OnceLock<Download> = std::sync::OnceLock::new();
+
 /// The loaded kubeconfig files.
 pub struct Kubeconfig {
     /// Where changes are written, and every file that was looked for.
@@ -102,10 +108,10 @@ pub struct Manifest {
     pub text: String,
 }
 
-/// Reads what `-f` names: files, directories, `-`.
+/// Reads what `-f` names: files, directories, URLs, `-`.
 ///
 /// # Errors
-/// Something does not exist, or is a URL.
+/// Something does not exist, or can't be downloaded.
 pub fn read_manifests(names: &[&str], recursive: bool) -> Outcome<Vec<Manifest>> {
     let (mut manifests, mut missing) = (Vec::new(), Vec::new());
     for &name in names {
@@ -119,9 +125,16 @@ pub fn read_manifests(names: &[&str], recursive: bool) -> Outcome<Vec<Manifest>>
             continue;
         }
         if name.starts_with("http://") || name.starts_with("https://") {
-            return fail(format!(
-                "-f {name}: URLs are not supported; download the manifest and pass its path instead"
-            ));
+            let Some(text) = DOWNLOAD.get().and_then(|download| download(name)) else {
+                return fail(format!(
+                    "unable to read URL {name:?}: kubedrill serves only the manifests of its add-ons, and only in a lab"
+                ));
+            };
+            manifests.push(Manifest {
+                name: name.to_owned(),
+                text: text.to_owned(),
+            });
+            continue;
         }
         let path = Path::new(name);
         let Ok(meta) = std::fs::metadata(path) else {

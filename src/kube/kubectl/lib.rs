@@ -25,9 +25,10 @@ use error::{Error, Outcome};
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-/// Runs `kubectl`; `args[0]` is the program name.
+/// Runs `kubectl`; `args[0]` is the program name. `download` supplies the manifests for `-f URL`.
 #[must_use]
-pub fn run(args: Vec<OsString>) -> ExitCode {
+pub fn run(args: Vec<OsString>, download: files::Download) -> ExitCode {
+    files::DOWNLOAD.get_or_init(|| download);
     let words: Vec<String> = args
         .into_iter()
         .skip(1)

@@ -49,7 +49,11 @@ pub async fn by_word(cx: &Cx, word: &str) -> Outcome<Vec<Res>> {
     if Registry::builtin().by_name(word).is_none() {
         let category = Registry::builtin().by_category(word);
         if !category.is_empty() {
-            return Ok(category);
+            // Custom kinds can join a built-in category.
+            let discovered = discover(cx).await.map(|all| all.by_category(word));
+            let mut custom = discovered.unwrap_or_default();
+            custom.retain(|res| !category.iter().any(|known| known.is(res)));
+            return Ok([category, custom].concat());
         }
         discovery::ask(cx, 3).await?;
         let discovered = discover(cx).await?.by_category(word);

@@ -57,6 +57,7 @@ struct Scheduler {
     pods: Arc<Store>,
     nodes: Arc<Store>,
     claims: Arc<Store>,
+    classes: Arc<Store>,
     /// Assumed Pods, which are bound but not yet confirmed by the watch, and their nodes.
     assumed: Mutex<HashMap<String, String>>,
     queue: Arc<Queue>,
@@ -86,14 +87,22 @@ async fn schedule(flags: Flags) -> std::result::Result<(), String> {
         pods: Store::new(&resources::PODS, ""),
         nodes: Store::new(&resources::NODES, ""),
         claims: Store::new(&resources::PERSISTENT_VOLUME_CLAIMS, ""),
+        classes: Store::new(&resources::STORAGE_CLASSES, ""),
         assumed: Mutex::new(HashMap::new()),
         queue: Queue::new(),
     });
-    let it = Arc::clone(&scheduler);
+    start(&scheduler);
+    component::terminated().await;
+    Ok(())
+}
+
+/// Starts the informers and the scheduling loop.
+fn start(scheduler: &Arc<Scheduler>) {
+    let it = Arc::clone(scheduler);
     scheduler
         .pods
         .on_change(move |old, new| it.pod_changed(old, new));
-    let it = Arc::clone(&scheduler);
+    let it = Arc::clone(scheduler);
     scheduler.nodes.on_change(move |old, new| {
         let part = |node: Option<&Value>| {
             node.map(|n| {
@@ -108,23 +117,28 @@ async fn schedule(flags: Flags) -> std::result::Result<(), String> {
             it.retry_all();
         }
     });
-    let it = Arc::clone(&scheduler);
+    let it = Arc::clone(scheduler);
     scheduler.claims.on_change(move |old, new| {
-        if old.is_none() || new.is_none() {
+        if old.map(claims::is_bound) != new.map(claims::is_bound) {
             it.retry_all();
         }
     });
-    let it = Arc::clone(&scheduler);
+    let it = Arc::clone(scheduler);
+    scheduler.classes.on_change(move |_, _| it.retry_all());
+    let it = Arc::clone(scheduler);
     // One at a time: each decision sees the ones before it.
     work("scheduler", &scheduler.queue, 1, move |key| {
         let it = Arc::clone(&it);
         async move { it.sync(&key).await }
     });
-    for store in [&scheduler.pods, &scheduler.nodes, &scheduler.claims] {
+    for store in [
+        &scheduler.pods,
+        &scheduler.nodes,
+        &scheduler.claims,
+        &scheduler.classes,
+    ] {
         tokio::spawn(Arc::clone(store).run(scheduler.client.clone()));
     }
-    component::terminated().await;
-    Ok(())
 }
 
 fn waits(pod: &Value) -> bool {
@@ -180,6 +194,7 @@ impl Scheduler {
         self.pods.synced().await;
         self.nodes.synced().await;
         self.claims.synced().await;
+        self.classes.synced().await;
         let Some(pod) = self.pods.get(key).filter(|pod| waits(pod)) else {
             return Ok(());
         };
@@ -188,7 +203,11 @@ impl Scheduler {
         }
         let pod = self.pods.resource.typed(&pod);
         let nodes = self.nodes.all();
-        if let Some(why) = claims::trouble(&pod, |key| self.claims.get(key)) {
+        if let Some(why) = claims::trouble(
+            &pod,
+            |key| self.claims.get(key),
+            |name| self.classes.get(name),
+        ) {
             let none = format!("0/{} nodes are available:", nodes.len());
             let helpless = format!("{} Preemption is not helpful for scheduling", nodes.len());
             let why = format!("{none} {why}. preemption: {none} {helpless}.");

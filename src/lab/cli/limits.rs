@@ -203,6 +203,11 @@ fn memory_bytes() -> u64 {
     own + memory_files_bytes(processes.iter().map(|(pid, _)| *pid))
 }
 
+/// A file in `/proc`, where names need not be UTF-8; empty if the process has exited.
+fn read_lossy(path: &Path) -> String {
+    String::from_utf8_lossy(&fs::read(path).unwrap_or_default()).into_owned()
+}
+
 /// The PID and resident bytes of each descendant of this process.
 fn descendants() -> Vec<(u32, u64)> {
     let mut parents: HashMap<u32, (u32, u64)> = HashMap::new();
@@ -214,10 +219,7 @@ fn descendants() -> Vec<(u32, u64)> {
         else {
             continue;
         };
-        // The process may have exited in the meantime.
-        let Ok(status) = fs::read_to_string(entry.path().join("status")) else {
-            continue;
-        };
+        let status = read_lossy(&entry.path().join("status"));
         let number = |name: &str| -> u64 {
             status
                 .lines()
@@ -271,7 +273,7 @@ fn memory_files_bytes(pids: impl Iterator<Item = u32>) -> u64 {
 /// The device and mount point of each tmpfs that a process sees.
 fn memory_mounts(process: &str) -> impl Iterator<Item = (String, String)> {
     let path = Path::new("/proc").join(process).join("mountinfo");
-    let text = fs::read_to_string(path).unwrap_or_default();
+    let text = read_lossy(&path);
     let mounts: Vec<_> = text.lines().filter_map(memory_mount).collect();
     mounts.into_iter()
 }
@@ -296,13 +298,21 @@ fn memory_mount(line: &str) -> Option<(String, String)> {
     Some((device.to_owned(), plain))
 }
 
-/// The disk usage of `dir`. Stops counting once it exceeds `enough`.
+/// The disk usage of `dir`. Stops counting once it exceeds `enough`. A tree that is too deep to
+/// measure could hide anything, so it exceeds every limit.
 fn disk_bytes(dir: &Path, enough: u64) -> u64 {
     const BLOCK_BYTES: u64 = 512;
     let mut sum = 0;
     let mut rest = vec![dir.to_owned()];
     while let Some(dir) = rest.pop() {
-        for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
+        let entries = fs::read_dir(dir);
+        if entries
+            .as_ref()
+            .is_err_and(|error| error.kind() == io::ErrorKind::InvalidFilename)
+        {
+            return u64::MAX;
+        }
+        for entry in entries.into_iter().flatten().flatten() {
             let Ok(metadata) = entry.metadata() else {
                 continue;
             };
@@ -383,7 +393,9 @@ mod tests {
             memory_limit: 200,
             ..none
         };
-        let hungry = "a=$(head -c 250M /dev/zero | tr '\\0' x); sleep 100";
+        // A name that isn't UTF-8 doesn't hide a process.
+        let hungry =
+            "printf '\\377' >/proc/$$/comm; a=$(head -c 250M /dev/zero | tr '\\0' x); sleep 100";
         let (_, done, exceeded) = shell(hungry, limits, here);
         assert_eq!((done, exceeded), (false, Some(Exceeded::Memory(200))));
 
@@ -417,5 +429,20 @@ mod tests {
         };
         let (_, _, exceeded) = shell("exec head -c 3M /dev/zero", limits, here);
         assert_eq!(exceeded, Some(Exceeded::Output(1)));
+    }
+
+    #[test]
+    fn a_tree_too_deep_to_measure_exceeds_the_disk_limit() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let deep = format!("{}/", "d".repeat(200)).repeat(25);
+        let script = format!("mkdir -p {}/{deep}", dir.path().display());
+        let limits = Limits {
+            disk_limit: 100,
+            ..Limits::default()
+        };
+        assert_eq!(
+            shell(&script, limits, dir.path()).2,
+            Some(Exceeded::Disk(100))
+        );
     }
 }

@@ -73,6 +73,9 @@ pub fn engine(args: &args::Engine) -> Engine {
 /// Names what is missing.
 pub fn can_run(lab: &Lab) -> Result<(), Error> {
     sandbox::preflight()?;
+    if lab.cluster.awaits_addons {
+        sandbox::check_kernel_features()?;
+    }
     if lab.cluster.users && !sandbox::maps_users() {
         return Err(Error::NoUsers(format!("the lab {}", lab.id)));
     }
@@ -130,7 +133,7 @@ impl Stage {
         let scene = scene(&spec, &lab);
         let line = Looking::on_stderr("starting");
         line.at("the nodes");
-        let fabric = Fabric::start(&spec)?;
+        let fabric = boot(&spec, &session)?;
         line.at("the cluster");
         await_cluster(&fabric, &scene, &lab)?;
         let ready_after = begun.elapsed();
@@ -183,7 +186,7 @@ impl Stage {
         if let Some(leftover) = Fabric::attach(&session.fabric_dir())? {
             leftover.stop()?;
         }
-        let fabric = Fabric::start(&spec)?;
+        let fabric = boot(&spec, &session)?;
         if let Some(node) = &scene.control_plane {
             await_answer(&fabric, node)?;
         }
@@ -323,6 +326,19 @@ fn pace(record: &Record) -> Pace {
             .as_ref()
             .map_or(0, |grade| grade.earned_hundredths),
     }
+}
+
+/// Boots the nodes. They mount the image store, which the user may not have yet, or may have deleted.
+fn boot(spec: &FabricSpec, session: &Session) -> Result<Fabric, Error> {
+    let path = session.images_dir();
+    image::Store::new(&path)
+        .create()
+        .map_err(|error| Error::Io {
+            what: "create",
+            path,
+            source: std::io::Error::other(error),
+        })?;
+    Ok(Fabric::start(spec)?)
 }
 
 /// Deletes all files of a session except its lock, after stopping any leftover nodes.

@@ -5,12 +5,10 @@ use std::path::Path;
 use lab_format::Lab;
 
 /// Groups of interchangeable programs, each with the package that provides the first one.
-const TOOLS: [(&[&str], &str); 8] = [
+const TOOLS: [(&[&str], &str); 6] = [
     (&["nano", "vim", "vi", "emacs", "micro"], "nano"),
     (&["less"], "less"),
     (&["openssl"], "openssl"),
-    (&["curl"], "curl"),
-    (&["ss"], "iproute2"),
     (&["jq"], "jq"),
     (&["python3"], "python3"),
     (&["bash"], "bash"),
@@ -18,7 +16,7 @@ const TOOLS: [(&[&str], &str); 8] = [
 
 /// How many entries at the start of [`TOOLS`] every student needs. The rest matter only if a script
 /// uses them.
-const FOR_LEARNERS: usize = 5;
+const FOR_LEARNERS: usize = 3;
 
 fn is_there(program: &str) -> bool {
     ["/usr/bin", "/usr/sbin", "/usr/local/bin", "/bin", "/sbin"]

@@ -1,7 +1,7 @@
 //! Waits for a lab's cluster to come up, and runs its setup steps with timeouts.
 
 use std::{
-    io::{Read, Seek},
+    io::{Read, Seek, Write},
     net::Ipv4Addr,
     process::Stdio,
     sync::mpsc::{self, RecvTimeoutError},
@@ -10,12 +10,17 @@ use std::{
 };
 
 use grade::exam::Scene;
-use lab_format::{Lab, model::Setup, provision};
+use lab_format::{
+    Lab,
+    model::{Network, Setup},
+    provision,
+};
 use sandbox::{Exec, Fabric};
 
 use crate::error::Error;
 
-/// Waits until the external etcd members, the API servers and the nodes are up.
+/// Waits until the external etcd members, the API servers and the nodes are up, and installs the
+/// add-ons.
 pub fn await_cluster(fabric: &Fabric, scene: &Scene, lab: &Lab) -> Result<(), Error> {
     if let Some(first) = scene.members.first().filter(|_| lab.cluster.etcd > 0) {
         let members = Exec::bash(provision::AWAIT_ETCD);
@@ -43,13 +48,38 @@ pub fn await_cluster(fabric: &Fabric, scene: &Scene, lab: &Lab) -> Result<(), Er
             ("APIS".into(), apis.join(" ")),
             ("UPLOADS".into(), uploads),
             (
+                "HAS_NETWORK".into(),
+                (cluster.network == Network::Ptp).to_string(),
+            ),
+            (
                 "CONTROL_PLANES".into(),
                 cluster.control_plane_names().join(" "),
             ),
         ],
         ..Exec::bash(provision::BOOTSTRAP)
     };
-    finish(fabric, control_plane, "starting the cluster", &bootstrap)
+    finish(fabric, control_plane, "starting the cluster", &bootstrap)?;
+    let workers = addresses(&cluster.worker_names());
+    let node_ips: Vec<String> = control_planes
+        .iter()
+        .chain(&workers)
+        .map(Ipv4Addr::to_string)
+        .collect();
+    for step in provision::addons::steps(cluster, control_planes[0]) {
+        let exec = Exec {
+            env: vec![("NODE_IPS".into(), node_ips.join(" "))],
+            ..Exec::bash(&step.script)
+        };
+        within(
+            fabric,
+            control_plane,
+            &step.name,
+            &exec,
+            &step.input,
+            SECONDS,
+        )?;
+    }
+    Ok(())
 }
 
 /// Waits for the API server of a resumed lab. A timeout is not an error, because the student may
@@ -101,7 +131,7 @@ pub fn set_up(
         env,
         ..Exec::bash(&setup.run)
     };
-    within(fabric, &setup.node, step, &exec, setup.seconds)?;
+    within(fabric, &setup.node, step, &exec, "", setup.seconds)?;
     if let Some(until) = &setup.until {
         let wait = Exec::new([
             "kubectl",
@@ -119,14 +149,21 @@ pub fn set_up(
 
 /// Runs one of kubedrill's own setup commands, with the default timeout.
 fn finish(fabric: &Fabric, node: &str, step: &str, exec: &Exec) -> Result<(), Error> {
-    within(fabric, node, step, exec, SECONDS)
+    within(fabric, node, step, exec, "", SECONDS)
 }
 
 /// The default timeout: more than any built-in step takes on a busy machine.
 const SECONDS: u32 = 600;
 
 /// Runs a setup command, and kills it after `seconds`.
-fn within(fabric: &Fabric, node: &str, step: &str, exec: &Exec, seconds: u32) -> Result<(), Error> {
+fn within(
+    fabric: &Fabric,
+    node: &str,
+    step: &str,
+    exec: &Exec,
+    input: &str,
+    seconds: u32,
+) -> Result<(), Error> {
     let trouble = |source| Error::Io {
         what: "run a command on",
         path: node.into(),
@@ -134,9 +171,14 @@ fn within(fabric: &Fabric, node: &str, step: &str, exec: &Exec, seconds: u32) ->
     };
     // Use a file, because a background process could keep a pipe open forever.
     let mut printed = tempfile::tempfile().map_err(trouble)?;
+    let mut stdin = tempfile::tempfile().map_err(trouble)?;
+    stdin
+        .write_all(input.as_bytes())
+        .and_then(|()| stdin.rewind())
+        .map_err(trouble)?;
     let mut child = fabric
         .command(node, exec)?
-        .stdin(Stdio::null())
+        .stdin(stdin)
         .stdout(printed.try_clone().map_err(trouble)?)
         .stderr(printed.try_clone().map_err(trouble)?)
         .spawn()

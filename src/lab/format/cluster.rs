@@ -20,6 +20,53 @@ pub enum Spare {
     Bare,
 }
 
+/// A Pod network.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Network {
+    /// The plugin `ptp` with static routes. It needs no Pods, and ignores NetworkPolicies.
+    Ptp,
+    /// Calico, which enforces NetworkPolicies.
+    Calico,
+    /// Flannel, which ignores NetworkPolicies.
+    Flannel,
+    /// The nodes are NotReady until somebody installs a network. The setup waits for nothing.
+    None,
+}
+
+/// An optional add-on.
+#[derive(Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Addon {
+    /// An Ingress controller and the IngressClass `nginx`.
+    IngressNginx,
+    /// The Gateway API, its controller and the GatewayClass `nginx`.
+    Gateway,
+    /// Addresses for Services of type LoadBalancer.
+    LoadBalancer,
+}
+
+const ADDONS: [Addon; 3] = [Addon::IngressNginx, Addon::Gateway, Addon::LoadBalancer];
+
+/// A set of add-ons.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize)]
+#[serde(from = "Vec<Addon>")]
+pub struct Addons([bool; ADDONS.len()]);
+
+impl From<Vec<Addon>> for Addons {
+    fn from(chosen: Vec<Addon>) -> Self {
+        Self(ADDONS.map(|addon| chosen.contains(&addon)))
+    }
+}
+
+impl From<Addons> for Vec<Addon> {
+    fn from(set: Addons) -> Self {
+        let all = ADDONS.into_iter().zip(set.0);
+        all.filter_map(|(addon, is_chosen)| is_chosen.then_some(addon))
+            .collect()
+    }
+}
+
 /// A Kubernetes release such as `"1.37"`, which stands for its newest patch release.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
@@ -81,6 +128,19 @@ pub struct Cluster {
     pub users: bool,
     /// Whether to turn off the API servers' compaction of etcd, for checks that read old revisions.
     pub keep_history: bool,
+    /// The Pod network. If this or `addons` is set, the setup waits until kube-proxy, CoreDNS and
+    /// all add-ons work. Otherwise they start in the background.
+    pub network: Network,
+    /// What to install besides kube-proxy and CoreDNS: any of `ingress-nginx`, `gateway` and
+    /// `load-balancer`.
+    #[schemars(with = "Vec<Addon>")]
+    pub addons: Addons,
+    /// Whether kube-proxy and CoreDNS are installed. `false` is like
+    /// `kubeadm init --skip-phases=addon`, and excludes `network` and `addons`.
+    pub system_addons: bool,
+    /// Whether the lab sets `network` or `addons`.
+    #[serde(skip)]
+    pub awaits_addons: bool,
 }
 
 impl Default for Cluster {
@@ -94,6 +154,10 @@ impl Default for Cluster {
             kubernetes: Kubernetes::default(),
             users: false,
             keep_history: false,
+            network: Network::Ptp,
+            addons: Addons::default(),
+            system_addons: true,
+            awaits_addons: false,
         }
     }
 }
@@ -186,7 +250,18 @@ impl Cluster {
         if !table.has("workers") {
             self.workers = self.workers.min(self.control_planes);
         }
+        for key in ["network", "addons"]
+            .into_iter()
+            .filter(|key| table.has(key))
+        {
+            self.require_kubernetes(table, key);
+            self.awaits_addons = true;
+        }
         let error = |key, message, label| table.error(key, "lab::cluster", message, label);
+        if self.awaits_addons && !self.system_addons {
+            let label = "expected true, or neither `network` nor `addons`";
+            error("system_addons", "add-ons require kube-proxy", label);
+        }
         if self.etcd + self.spare > MAX_ETCD_MACHINES {
             let label = "expected `etcd` and `spare` to add up to at most 7";
             error("spare", "too many etcd machines", label);

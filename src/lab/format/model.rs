@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-pub use crate::cluster::{Cluster, Spare};
+pub use crate::cluster::{Cluster, Network, Spare};
 use crate::{defaults, fault::Fault};
 
 /// A lab with the values of one run.

@@ -19,6 +19,14 @@ const CONDITIONS: [&str; 8] = [
     "Established",
 ];
 
+/// Whether `kind` can name a CustomResourceDefinition: `PLURAL.GROUP`, in a group that isn't built
+/// in.
+pub fn is_custom(kind: &str) -> bool {
+    kind.split_once('.').is_some_and(|(_, group)| {
+        group.contains('.') && Registry::builtin().iter().all(|one| one.group != group)
+    })
+}
+
 /// Reports `reference`, the value of `key`, unless it is `kind/name` with a known kind.
 pub fn require_object(table: &Table<'_>, key: &str, reference: &str) {
     let parts = reference.split_once('/');
@@ -33,7 +41,7 @@ pub fn require_object(table: &Table<'_>, key: &str, reference: &str) {
         );
         return;
     };
-    if Registry::builtin().by_name(kind).is_none() {
+    if Registry::builtin().by_name(kind).is_none() && !is_custom(kind) {
         let known = Registry::builtin().iter().flat_map(|one| one.names());
         let known: Vec<&str> = known.collect();
         table.error(

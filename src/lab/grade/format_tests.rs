@@ -537,3 +537,23 @@ fn the_books_reference_is_up_to_date() {
         page.display()
     );
 }
+
+#[test]
+fn connect_rejects_keys_that_cannot_work() {
+    for keys in [
+        "connect = 'web:80'",
+        "connect = 'tcp://web'",
+        "connect = 'http://web:99999'",
+        "connect = 'tcp://web:1'; status = 200",
+        "connect = 'http://web'; expect = 'dropped'; contains = 'a'",
+        "connect = 'http://web'; expect = 'tls-rejected'",
+        "connect = 'http://web'; to_pods = 'a=b'; to_service = 'a'",
+        "connect = 'http://web'; from_pods = 'a b'",
+        "connect = 'http://web'; from_pods = ''",
+        "connect = 'http://web'; via = 'node-port'",
+    ] {
+        let text = GOOD.replace("object = \"deploy/{{ app }}\"", &keys.replace("; ", "\n"));
+        let codes: Vec<_> = mistakes(&text).into_iter().map(|one| one.code).collect();
+        assert_eq!(codes, ["lab::connect"], "{keys}");
+    }
+}

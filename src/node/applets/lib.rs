@@ -7,9 +7,12 @@
 mod busybox;
 mod databases;
 mod demos;
+mod download;
 mod getopt;
 mod httpd;
+mod netcat;
 mod nginx;
+mod ping;
 mod process;
 mod redis;
 mod stress;
@@ -26,6 +29,7 @@ type Applet = fn(&[String]) -> Outcome;
 fn find(name: &str) -> Option<Applet> {
     Some(match name {
         "busybox" => busybox::run,
+        "curl" => download::curl::run,
         "echoserver" => demos::echoserver,
         "hpa-example" => demos::hpa_example,
         "http-echo" => demos::http_echo,
@@ -33,13 +37,16 @@ fn find(name: &str) -> Option<Applet> {
         "mariadb-admin" | "mysqladmin" => databases::mysqladmin,
         "mariadbd" => |args| databases::mysqld("mariadbd", args),
         "mysqld" => |args| databases::mysqld("mysqld", args),
+        "nc" | "netcat" => netcat::run,
         "nginx" => nginx::run,
         "pause" => process::pause,
         "pg_isready" => databases::pg_isready,
+        "ping" => |args| ping::run(args, false),
         "postgres" => databases::postgres,
         "redis-cli" => redis::cli::run,
         "redis-server" => redis::run,
         "stress" => stress::run,
+        "wget" => download::wget::run,
         _ => return None,
     })
 }

@@ -96,6 +96,12 @@ impl Signals {
     }
 }
 
+impl std::os::fd::AsFd for Signals {
+    fn as_fd(&self) -> std::os::fd::BorrowedFd<'_> {
+        self.0.as_fd()
+    }
+}
+
 pub fn pause(_: &[String]) -> Outcome {
     let name = match Signals::block(&[]).next() {
         Signal::SIGINT => "Interrupt",
@@ -171,6 +177,14 @@ pub fn accept(listener: TcpListener, serve: Arc<dyn Fn(TcpStream) + Send + Sync>
             }
         }
     });
+}
+
+/// All addresses of a host, or the message of C's `gai_strerror`.
+pub fn addresses(host: &str) -> Result<Vec<std::net::IpAddr>, String> {
+    match (host, 0).to_socket_addrs() {
+        Ok(found) => Ok(found.map(|address| address.ip()).collect()),
+        Err(error) => Err(strerror(&error).rsplit(": ").take(1).collect()),
+    }
 }
 
 /// Looks up `host` or `host:port`, preferring IPv4. An empty host and `*` mean any address.

@@ -168,13 +168,14 @@ fn installed(root: &Path) -> bool {
     root.join(LIST).exists()
 }
 
-/// Whether the host provides a program with this package's name.
+/// Whether the host or kubedrill provides a program with this package's name.
 fn of_the_host(name: &str, root: &Path) -> bool {
     let plain = !name.is_empty() && !name.contains('/');
     plain
-        && ["usr/bin", "usr/sbin"]
-            .iter()
-            .any(|dir| root.join(dir).join(name).exists())
+        && (matches!(name, "curl" | "wget")
+            || ["usr/bin", "usr/sbin"]
+                .iter()
+                .any(|dir| root.join(dir).join(name).exists()))
 }
 
 fn install(names: &[String], root: &Path) -> u8 {

@@ -1,24 +1,23 @@
-//! What a node can download without internet access: the package `etcd-client` and etcd's release
-//! archives.
+//! What a node can download without internet access: the package `etcd-client`, etcd's release
+//! archives and the manifests of add-ons.
 //!
-//! The applets `apt`, `apt-get`, `apt-cache`, `wget` and `curl` generate them on demand from the
-//! lab's own programs. Anything else fails as it would with the real tools.
+//! They are generated on demand, for the applets `apt`, `apt-get` and `apt-cache` and for [`download`].
 //!
 //! This crate opens no sockets, and knows nothing about namespaces, labs or grading.
 #![forbid(unsafe_code)]
 
+pub mod addons;
 mod apt;
 mod archive;
-mod curl;
 mod release;
-mod wget;
 
 use std::{
     ffi::OsString,
-    os::unix::process::CommandExt as _,
     path::{Path, PathBuf},
-    process::{Command, ExitCode},
+    process::ExitCode,
 };
+
+pub use release::{Answer, Asset};
 
 /// The directory of this program on a node. Replacement binaries (`--etcd`…) are in its `bin`.
 const LIBRARY: &str = "/usr/local/lib/kubedrill";
@@ -28,14 +27,23 @@ pub fn run_apt(args: Vec<OsString>) -> ExitCode {
     in_a_node(args, |words| apt::run(&words, Path::new("/")))
 }
 
-/// The applet `wget`.
-pub fn run_wget(args: Vec<OsString>) -> ExitCode {
-    in_a_node(args, |words| wget::run(&words))
+/// What `curl` and `wget` get from a URL. Outside a lab, every URL is foreign.
+pub fn download(url: &str) -> Answer {
+    match is_node() {
+        true => release::look_up(url, release::machine()),
+        false => Answer::Foreign,
+    }
 }
 
-/// The applet `curl`.
-pub fn run_curl(args: Vec<OsString>) -> ExitCode {
-    in_a_node(args, |words| curl::run(&words))
+/// The manifest at a URL, for `kubectl -f`. `None` outside a lab, where it would be mistaken for
+/// the real one.
+pub fn manifest(url: &str) -> Option<&'static str> {
+    let found = addons::find(url.split_once("://")?.1)?;
+    is_node().then_some(found.text)
+}
+
+fn is_node() -> bool {
+    std::env::current_exe().is_ok_and(|exe| exe.starts_with(LIBRARY))
 }
 
 /// Runs an applet only on a node, because anywhere else it would modify the host.
@@ -44,8 +52,7 @@ fn in_a_node(args: Vec<OsString>, run: impl FnOnce(Vec<String>) -> u8) -> ExitCo
         .into_iter()
         .map(|word| word.to_string_lossy().into_owned())
         .collect();
-    let is_node = std::env::current_exe().is_ok_and(|exe| exe.starts_with(LIBRARY));
-    if !is_node {
+    if !is_node() {
         let word = words.first().map_or("this command", String::as_str);
         eprintln!("kubedrill: {word} works only on a node; start a lab and run it there");
         return ExitCode::from(2);
@@ -72,23 +79,4 @@ fn launcher(name: &str, line: etcd_line::Line) -> Option<String> {
             program.display()
         )
     })
-}
-
-/// Executes the host's tool of that name. Returns an exit status only if that fails.
-fn become_the_hosts(name: &str, words: &[String]) -> u8 {
-    for dir in ["/usr/bin", "/bin"] {
-        let path = Path::new(dir).join(name);
-        if path.exists() {
-            let error = Command::new(&path)
-                .args(words.get(1..).unwrap_or_default())
-                .exec();
-            eprintln!("{name}: {error}");
-            return 126;
-        }
-    }
-    eprintln!(
-        "{name}: {name} is not installed on the host; without it, nodes can only download etcd \
-         releases"
-    );
-    127
 }

@@ -1,6 +1,6 @@
 //! The URLs that the depot serves.
 
-use crate::archive;
+use crate::{addons, archive};
 
 /// Each minor release that is served, its latest patch, and its programs. `etcdutl` is new in 3.5.
 const MINORS: [(u32, u32, &[&str]); 4] = [
@@ -47,6 +47,13 @@ pub fn look_up(url: &str, machine: &str) -> Answer {
         Some(("http", rest)) => format!("https://{rest}"),
         _ => format!("https://{url}"),
     };
+    if let Some(manifest) = addons::find(url.trim_start_matches("https://")) {
+        return Answer::Found(Asset {
+            bytes: manifest.text.into(),
+            redirected: url.starts_with("https://github.com/"),
+            note: "this manifest is served by the lab, and is the same for every version".into(),
+        });
+    }
     let served = BASES
         .iter()
         .find_map(|(base, redirected)| Some((url.strip_prefix(base)?, *redirected)));

@@ -23,7 +23,7 @@ pub fn etcd_line(image: &str) -> Option<etcd_line::Line> {
 
 /// The words that tags consist of, each with or without a version after it.
 const VARIANTS: &str = "v alpha alpine amd apache arm beta bionic bookworm bullseye buster centos cli \
-    community current debian debug dind edge eol focal fpm glibc jammy jdk jessie jre latest linux lts \
+    community current debian debug dind edge eol flannel focal fpm glibc jammy jdk jessie jre latest linux lts \
     main mainline management master minimal musl noble nonroot openjdk oracle otel perl php r rc \
     resolute rolling sid slim stable stretch temurin testing trixie ubi ubuntu uclibc unstable xenial";
 

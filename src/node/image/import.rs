@@ -5,6 +5,7 @@ use std::io::Read;
 use serde_json::Value;
 
 use crate::error::{Error, Result};
+use crate::layer::MAX_BYTES;
 use crate::oci::{self, Descriptor, Manifest};
 use crate::store::Store;
 
@@ -43,6 +44,13 @@ impl Store {
         if kind != oci::CONFIG && kind != "application/vnd.docker.container.image.v1+json" {
             return Err(Error::other(format!(
                 "not a container image: its configuration is {kind:?}"
+            )));
+        }
+        let sizes = manifest.layers.iter().map(|layer| layer.size_bytes);
+        if sizes.fold(0, u64::saturating_add) > MAX_BYTES {
+            return Err(Error::other(format!(
+                "the image is larger than {} GiB",
+                MAX_BYTES >> 30
             )));
         }
         let spec = self.fetch_document(source, &manifest.config)?;

@@ -20,6 +20,7 @@ const CREATED: (&str, u64) = ("2026-01-01T00:00:00Z", 1_767_225_600);
 pub(crate) static RECIPES: LazyLock<Table> = LazyLock::new(|| {
     let text = concat!(
         include_str!("recipes/base.toml"),
+        include_str!("recipes/cni.toml"),
         include_str!("recipes/databases.toml"),
         include_str!("recipes/web.toml"),
     );

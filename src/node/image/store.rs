@@ -41,6 +41,11 @@ impl Store {
         Self { dir: dir.into() }
     }
 
+    /// Creates the empty directory if it is missing, so that it can be mounted.
+    pub fn create(&self) -> Result<()> {
+        create_readable(&self.dir)
+    }
+
     /// All images. Like containerd, skips those whose manifest or configuration is unreadable;
     /// pulling them again repairs them.
     pub fn list(&self) -> Result<Vec<Image>> {
@@ -105,11 +110,7 @@ impl Store {
     /// Runs anything that writes, and cleans up after it.
     pub(crate) fn change<T>(&self, work: impl FnOnce() -> Result<T>) -> Result<T> {
         for dir in ["", "blobs", BLOBS, "ingest"].map(|name| self.dir.join(name)) {
-            if !dir.exists() {
-                fs::create_dir_all(&dir).map_err(at("mkdir", &dir))?;
-                // Nodes must be able to read it, whatever the umask.
-                crate::layer::chmod(&dir, 0o755)?;
-            }
+            create_readable(&dir)?;
         }
         let result = self.lease().and_then(|_lease| work());
         // If the store is busy, a later change does it.
@@ -284,6 +285,15 @@ impl Store {
         file.as_file().sync_all()?;
         publish(file, &path)
     }
+}
+
+/// Creates a missing directory so that nodes can read it, whatever the umask.
+fn create_readable(dir: &Path) -> Result<()> {
+    if !dir.exists() {
+        fs::create_dir_all(dir).map_err(at("mkdir", dir))?;
+        crate::layer::chmod(dir, 0o755)?;
+    }
+    Ok(())
 }
 
 fn has_name(image: &Image, name: &String) -> bool {

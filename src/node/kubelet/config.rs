@@ -7,7 +7,7 @@ use std::{
 };
 
 use kube_api::flags::{Flags, Kind, Table};
-use kube_api::object;
+use kube_api::{object, quantity::Quantity};
 use serde_json::Value;
 
 /// The kubelet's settings, from its flags and its configuration file.
@@ -22,8 +22,10 @@ pub struct Config {
     pub manifests: PathBuf,
     /// How often to reread the manifests even without an inotify event.
     pub file_check: Duration,
-    /// The CA for clients of the kubelet's server. If empty, no client is accepted.
+    /// The CA for clients of the kubelet's server. If empty, no certificate is accepted.
     pub client_ca: PathBuf,
+    pub access: Access,
+    pub rotation: Rotation,
     /// Port of the kubelet's own server.
     pub port: u16,
     /// Port of its health endpoint on loopback; 0: none.
@@ -34,13 +36,106 @@ pub struct Config {
     /// The name servers of Pods. If empty, they use the node's.
     pub cluster_dns: Vec<String>,
     pub cluster_domain: String,
+    /// The path of the resolver settings that Pods inherit; empty for none.
+    pub resolv_conf: String,
+}
+
+/// Who may use the kubelet's server.
+#[derive(Debug, Clone)]
+pub struct Access {
+    pub anonymous: bool,
+    /// Whether bearer tokens are sent to the API server for review. Otherwise they are ignored.
+    pub tokens: bool,
+    pub always_allow: bool,
+    pub token_ttl: Duration,
+    pub authorized_ttl: Duration,
+}
+
+impl Access {
+    fn read(flags: &Flags, config: &Value) -> Result<Self, String> {
+        // Without a file, the real kubelet keeps the open defaults of its flags.
+        let is_open = config.is_null();
+        let switch = |flag, field, default| {
+            flags.switch(flag, object::at(config, field).as_bool().unwrap_or(default))
+        };
+        let ttl =
+            |flag, field, seconds| duration(flags, flag, object::text(config, field), seconds);
+        let mode = flags.get("authorization-mode");
+        Ok(Self {
+            anonymous: switch(
+                "anonymous-auth",
+                "authentication.anonymous.enabled",
+                is_open,
+            ),
+            tokens: switch(
+                "authentication-token-webhook",
+                "authentication.webhook.enabled",
+                !is_open,
+            ),
+            always_allow: match mode.unwrap_or(object::text(config, "authorization.mode")) {
+                "" => is_open,
+                "AlwaysAllow" => true,
+                "Webhook" => false,
+                other => {
+                    return Err(format!(
+                        "failed to run Kubelet: unknown authorization mode {other}"
+                    ));
+                }
+            },
+            token_ttl: ttl(
+                "authentication-token-webhook-cache-ttl",
+                "authentication.webhook.cacheTTL",
+                120,
+            ),
+            authorized_ttl: ttl(
+                "authorization-webhook-cache-authorized-ttl",
+                "authorization.webhook.cacheAuthorizedTTL",
+                300,
+            ),
+        })
+    }
+}
+
+/// When a container's log is rotated.
+#[derive(Debug, Clone, Copy)]
+pub struct Rotation {
+    pub max_size_bytes: u64,
+    /// Including the current file; at least 2.
+    pub max_files: usize,
+}
+
+impl Rotation {
+    fn read(flags: &Flags, config: &Value) -> Result<Self, String> {
+        let size = flags
+            .get("container-log-max-size")
+            .or(config["containerLogMaxSize"].as_str());
+        let size = size.filter(|size| !size.is_empty()).unwrap_or("10Mi");
+        let size = Quantity::parse(size)
+            .ok_or_else(|| format!("failed to parse container log max size {size:?}"))?;
+        let files = object::int(config, "containerLogMaxFiles").unwrap_or(5);
+        let files @ 2.. = flags.number("container-log-max-files", files) else {
+            return Err(
+                "invalid configuration: containerLogMaxFiles must be greater than 1".into(),
+            );
+        };
+        Ok(Self {
+            // A negative size turns rotation off.
+            max_size_bytes: size.value().try_into().unwrap_or(u64::MAX),
+            max_files: files as usize,
+        })
+    }
 }
 
 const DEFAULT_RUNTIME: &str = "unix:///run/containerd/containerd.sock";
 
 const FLAGS: Table = Table {
     own: &[
+        ("anonymous-auth", Kind::Switch),
+        ("authentication-token-webhook", Kind::Switch),
+        ("authorization-mode", Kind::Value),
         ("client-ca-file", Kind::Value),
+        ("cluster-dns", Kind::Value),
+        ("cluster-domain", Kind::Value),
         ("config", Kind::Value),
         ("container-runtime-endpoint", Kind::Value),
         ("file-check-frequency", Kind::Duration),
@@ -50,6 +145,7 @@ const FLAGS: Table = Table {
         ("node-ip", Kind::Value),
         ("pod-manifest-path", Kind::Value),
         ("port", Kind::Int),
+        ("resolv-conf", Kind::Value),
     ],
     beyond: include_str!("flags.txt"),
 };
@@ -89,15 +185,17 @@ pub fn flags(args: &[String]) -> Result<Flags, String> {
     }
 }
 
-/// `fileCheckFrequency`, or the flag that overrides it. Unless it is positive, the default applies.
-fn file_check(flags: &Flags, config: &Value) -> Duration {
-    let text = flags
-        .get("file-check-frequency")
-        .unwrap_or(object::text(config, "fileCheckFrequency"));
-    match go::parse_duration(text) {
+/// A duration from the file, or the flag that overrides it. Unless it is positive, the default applies.
+fn duration(flags: &Flags, flag: &str, in_file: &str, default_seconds: u64) -> Duration {
+    match go::parse_duration(flags.get(flag).unwrap_or(in_file)) {
         Ok(nanos @ 1..) => Duration::from_nanos(nanos.unsigned_abs()),
-        _ => Duration::from_secs(20),
+        _ => Duration::from_secs(default_seconds),
     }
+}
+
+fn file_check(flags: &Flags, config: &Value) -> Duration {
+    let in_file = object::text(config, "fileCheckFrequency");
+    duration(flags, "file-check-frequency", in_file, 20)
 }
 
 fn set_feature_gates(flags: &Flags, config: &Value) -> Result<(), String> {
@@ -203,6 +301,18 @@ fn load(path: &Path) -> Result<Value, String> {
         })
 }
 
+/// Like the real kubelet, this skips entries that aren't addresses.
+fn cluster_dns(flags: &Flags, config: &Value) -> Vec<String> {
+    let all: Vec<_> = match flags.given("cluster-dns") {
+        Some(list) => list.split(',').collect(),
+        None => object::strings(config, "clusterDNS").collect(),
+    };
+    all.into_iter()
+        .filter(|ip| ip.parse::<std::net::IpAddr>().is_ok())
+        .map(String::from)
+        .collect()
+}
+
 impl Config {
     /// Reads the flags and the configuration file. `hostname` is the default node name.
     ///
@@ -226,10 +336,8 @@ impl Config {
                 format!("invalid configuration: {key} (--{flag}) {port} {rule}")
             })
         };
-        let path = |key: &str, flag: &str| match flags.given(flag) {
-            Some(path) => path.into(),
-            None => object::text(&config, key).into(),
-        };
+        let text = |key, flag| flags.given(flag).or(object::at(&config, key).as_str());
+        let path = |key, flag| text(key, flag).unwrap_or_default().into();
         let address = flags.get("node-ip").and_then(|ip| ip.parse().ok());
         Ok(Self {
             node: flags
@@ -245,6 +353,8 @@ impl Config {
             manifests: path("staticPodPath", "pod-manifest-path"),
             file_check: file_check(flags, &config),
             client_ca: path("authentication.x509.clientCAFile", "client-ca-file"),
+            access: Access::read(flags, &config)?,
+            rotation: Rotation::read(flags, &config)?,
             port: number("port", "port", 10250)?,
             healthz_port: number("healthzPort", "healthz-port", 10248)?,
             runtime_endpoint: if endpoint.is_empty() {
@@ -253,10 +363,13 @@ impl Config {
                 endpoint
             }
             .into(),
-            cluster_dns: object::strings(&config, "clusterDNS")
-                .map(str::to_owned)
-                .collect(),
-            cluster_domain: object::text(&config, "clusterDomain").into(),
+            cluster_dns: cluster_dns(flags, &config),
+            cluster_domain: text("clusterDomain", "cluster-domain")
+                .unwrap_or_default()
+                .into(),
+            resolv_conf: text("resolvConf", "resolv-conf")
+                .unwrap_or("/etc/resolv.conf")
+                .into(),
             taints: object::list(&config, "registerWithTaints").to_vec(),
         })
     }

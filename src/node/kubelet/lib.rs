@@ -28,7 +28,7 @@ mod worker;
 
 pub use kubeadm::run_kubeadm;
 
-use std::{ffi::OsString, net::Ipv4Addr, process::ExitCode, sync::Arc, time::Duration};
+use std::{ffi::OsString, process::ExitCode, sync::Arc, time::Duration};
 
 use kube_client::Client;
 use tokio::sync::watch;
@@ -37,11 +37,6 @@ use crate::{config::Config, context::Context, pods::Pods};
 
 /// How long to wait for blocking tasks on exit.
 const LAST_LIMIT: Duration = Duration::from_secs(1);
-
-/// A node's Pod CIDR: 10.244.N.0/24, where N is the last octet of its address.
-fn pod_network(address: Ipv4Addr) -> String {
-    format!("10.244.{}.0/24", address.octets()[3])
-}
 
 /// The applet `kubelet`; `args[0]` is its name.
 pub fn run_kubelet(args: Vec<OsString>) -> ExitCode {
@@ -112,7 +107,12 @@ async fn run(config: Config) -> Result<(), String> {
     let pods = Pods::default();
     tokio::spawn(runtime::monitor(runtime.clone(), health_sender));
     tokio::spawn(pods::watch_services(client.clone(), services_sender));
-    tokio::spawn(server::run(config.clone(), pods.clone(), runtime.clone()));
+    tokio::spawn(server::run(
+        config.clone(),
+        client.clone(),
+        pods.clone(),
+        runtime.clone(),
+    ));
     let recorder = events::Recorder::new(client.clone(), &config.node);
     let context = Arc::new(Context {
         config,

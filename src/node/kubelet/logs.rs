@@ -11,12 +11,9 @@ use cri::log::{Options, Reader};
 use kube_api::object;
 use serde_json::Value;
 
-use crate::paths;
+use crate::{config::Rotation, paths};
 
 const LINKS: &str = "/var/log/containers";
-/// The defaults of `containerLogMaxSize` and `containerLogMaxFiles`.
-const MAX_SIZE_BYTES: u64 = 10 << 20;
-const MAX_FILES: usize = 5;
 
 /// The log of one run of a container.
 pub struct Log {
@@ -53,14 +50,14 @@ impl Log {
     }
 
     /// Renames the file if it is too large. Returns whether the runtime must reopen it.
-    pub fn rotate(&self) -> bool {
+    pub fn rotate(&self, rotation: Rotation) -> bool {
         let Ok(metadata) = fs::metadata(&self.file) else {
             return true;
         };
-        if metadata.len() < MAX_SIZE_BYTES {
+        if metadata.len() < rotation.max_size_bytes {
             return false;
         }
-        for file in self.rotated().iter().rev().skip(MAX_FILES - 2) {
+        for file in self.rotated().iter().rev().skip(rotation.max_files - 2) {
             let _ = fs::remove_file(file);
         }
         let extension = jiff::Timestamp::now()

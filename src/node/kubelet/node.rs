@@ -20,6 +20,10 @@ pub struct Known {
 /// How often the lease is renewed, and the status with it.
 const HEARTBEAT: Duration = Duration::from_secs(10);
 
+/// The Pod CIDR that a lab has planned for this node, so that static routes can exist before the
+/// cluster does. Without the file, the controller manager assigns one.
+const POD_CIDR_FILE: &str = "/var/lib/kubedrill/pod-cidr";
+
 /// Registers the node, sends heartbeats, and publishes changes to `known`. As with the real
 /// kubelet, a deleted Node isn't registered again until the kubelet restarts.
 pub async fn run(context: Arc<Context>, known: watch::Sender<Known>) {
@@ -191,7 +195,6 @@ fn registration(config: &Config, health: &Health) -> Value {
         "kubernetes.io/hostname": config.node,
         "kubernetes.io/os": "linux",
     });
-    let cidr = crate::pod_network(config.address);
     let mut node = json!({
         "apiVersion": "v1",
         "kind": "Node",
@@ -202,9 +205,13 @@ fn registration(config: &Config, health: &Health) -> Value {
             "labels": labels,
             "name": config.node,
         },
-        "spec": { "podCIDR": cidr, "podCIDRs": [cidr] },
+        "spec": {},
         "status": status(config, health, &Value::Null),
     });
+    let cidr = read(POD_CIDR_FILE);
+    if !cidr.is_empty() {
+        node["spec"] = json!({ "podCIDR": cidr, "podCIDRs": [cidr] });
+    }
     if !config.taints.is_empty() {
         node["spec"]["taints"] = json!(config.taints);
     }

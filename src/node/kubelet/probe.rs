@@ -16,6 +16,8 @@ use crate::action::{Failure, Target};
 const EAGER: Duration = Duration::from_secs(1);
 /// The same for static Pods, whose initial delay is skipped too: a lab waits for them.
 const EAGER_STATIC: Duration = Duration::from_secs(10);
+/// The same for add-ons such as CoreDNS, which can't become ready before kube-proxy has started.
+const EAGER_CRITICAL: Duration = Duration::from_secs(10);
 const EAGER_PERIOD: Duration = Duration::from_millis(25);
 
 /// What a container's probes have found so far.
@@ -38,6 +40,7 @@ struct Prober {
     started_at: Instant,
     findings: Mutex<Findings>,
     changed: Arc<Notify>,
+    terminating: Notify,
 }
 
 impl Probes {
@@ -51,11 +54,12 @@ impl Probes {
             started_at,
             findings: Mutex::new(known),
             changed,
+            terminating: Notify::new(),
         });
         let (mut task, own) = (JoinSet::new(), prober.clone());
         task.spawn(async move {
-            if known.started || own.run("Startup").await {
-                tokio::join!(own.run("Liveness"), own.run("Readiness"));
+            if known.started || own.run_until_terminating("Startup").await {
+                tokio::join!(own.run_until_terminating("Liveness"), own.run("Readiness"));
             }
         });
         Self {
@@ -64,12 +68,24 @@ impl Probes {
         }
     }
 
+    /// Ends the startup and liveness probes. Readiness still matters while a Pod terminates.
+    pub fn keep_only_readiness(&self) {
+        self.prober.terminating.notify_one();
+    }
+
     pub fn findings(&self) -> Findings {
         *self.prober.findings.lock()
     }
 }
 
 impl Prober {
+    async fn run_until_terminating(&self, kind: &str) -> bool {
+        tokio::select! {
+            passed = self.run(kind) => passed,
+            () = self.terminating.notified() => false,
+        }
+    }
+
     /// Repeats a probe until its result is final, and returns that result.
     async fn run(&self, kind: &str) -> bool {
         let probe = &self.target.spec[format!("{}Probe", kind.to_lowercase())];
@@ -83,6 +99,11 @@ impl Prober {
         if kind != "Liveness" && crate::manifest::is_static(&self.target.pod) {
             eager = self.started_at.elapsed() + delay.max(EAGER_STATIC);
         } else {
+            if kind != "Liveness"
+                && self.target.pod["spec"]["priorityClassName"] == "system-cluster-critical"
+            {
+                eager = EAGER_CRITICAL;
+            }
             sleep(delay.saturating_sub(self.started_at.elapsed())).await;
         }
         // The latest result, and how many times in a row it came.

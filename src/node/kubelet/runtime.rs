@@ -19,6 +19,11 @@ pub const GRACE_PERIOD: &str = "io.kubernetes.pod.terminationGracePeriod";
 /// How long the runtime may be unreachable, at startup and later. It restarts much faster.
 const PATIENCE: Duration = Duration::from_secs(3);
 const STATUS_PERIOD: Duration = Duration::from_secs(1);
+/// A kubelet that starts without a Pod network checks more often at first, because a lab's start
+/// may be waiting for it.
+const EAGER_PERIOD: Duration = Duration::from_millis(50);
+const EAGER_FOR: Duration = Duration::from_secs(5);
+const LOG_PERIOD: Duration = Duration::from_secs(5);
 const STATUS_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// What the Node reports about its runtime.
@@ -100,9 +105,16 @@ async fn network_error(client: &Client) -> cri::Result<Option<String>> {
 
 /// Keeps `health` up to date, forever.
 pub async fn monitor(client: Client, health: watch::Sender<Health>) {
-    let (mut last_seen, mut failures) = (Instant::now(), 0_u64);
+    let started = Instant::now();
+    let (mut last_seen, mut next_log) = (started, started);
     loop {
-        sleep(STATUS_PERIOD).await;
+        let is_eager = started.elapsed() < EAGER_FOR && health.borrow().network_error.is_some();
+        sleep(if is_eager {
+            EAGER_PERIOD
+        } else {
+            STATUS_PERIOD
+        })
+        .await;
         let mut now = health.borrow().clone();
         let problem = match network_error(&client).await {
             Ok(error) => {
@@ -115,11 +127,13 @@ pub async fn monitor(client: Client, health: watch::Sender<Health>) {
                 cri::describe(error),
             )),
         };
-        failures = if problem.is_some() { failures + 1 } else { 0 };
-        if let Some((message, error)) = problem
-            && failures % 5 == 1
-        {
-            go::klog::error_s(message, &[("err", &error)]);
+        match problem {
+            Some((message, error)) if next_log <= Instant::now() => {
+                go::klog::error_s(message, &[("err", &error)]);
+                next_log = Instant::now() + LOG_PERIOD;
+            }
+            Some(_) => {}
+            None => next_log = started,
         }
         now.is_down = last_seen.elapsed() > PATIENCE;
         if *health.borrow() != now {

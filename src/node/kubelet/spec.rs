@@ -3,6 +3,7 @@
 //! Source: `pkg/kubelet/kuberuntime` of Kubernetes 1.37.
 
 pub mod container;
+pub mod dns;
 pub mod env;
 pub mod sandbox;
 mod security;

@@ -78,10 +78,7 @@ pub async fn manage(
                     let path = directory(&pod, plugin, spec);
                     let updated = projection.update(&context, &pod, spec, &path).await;
                     updated
-                        .map(|()| Volume {
-                            path,
-                            read_only: true,
-                        })
+                        .map(|()| projected(&pod, name, path))
                         .map_err(|why| set_up_failed(name, &why))
                 }
                 None if volumes.contains_key(name) => continue,
@@ -117,6 +114,28 @@ pub async fn manage(
             return;
         }
     }
+}
+
+/// A volume of ConfigMaps, Secrets and the like. It is mounted read-only, so the runtime couldn't
+/// create the mount points of other volumes in it. As in Kubernetes, they are always directories.
+fn projected(pod: &Value, name: &str, path: PathBuf) -> Volume {
+    let volume = Volume {
+        path,
+        read_only: true,
+    };
+    let target = |mount| Path::new("/").join(text(mount, "mountPath"));
+    for (_, spec) in state::specs(pod) {
+        let mounts = list(spec, "volumeMounts");
+        for outer in mounts.iter().filter(|mount| mount["name"] == name) {
+            for inner in mounts.iter().filter(|inner| *inner != outer) {
+                if let Ok(below) = target(inner).strip_prefix(target(outer)) {
+                    // If this fails, the container's start reports it.
+                    volume.sub_path(below);
+                }
+            }
+        }
+    }
+    volume
 }
 
 fn is_used(pod: &Value, volume: &Value) -> bool {

@@ -1,17 +1,24 @@
 //! Pod networks through CNI plugins (CNI specification 1.1, sections 2 and 3).
 
 use std::fs;
-use std::io::Write as _;
+use std::io;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::{Output, Stdio};
+use std::time::Duration;
 
+use nix::sys::signal::{Signal, killpg};
+use nix::unistd::Pid;
 use serde_json::{Value, json};
+use tokio::io::AsyncWriteExt as _;
+use tokio::process::Command;
 
 use crate::config::Config;
 use crate::records::Pod;
 
 pub const NOT_INITIALIZED: &str = "cni plugin not initialized";
 const INTERFACE: &str = "eth0";
+/// How long a plugin may run. containerd gives it the kubelet's deadline, of two to four minutes.
+const PLUGIN_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The first configuration in the directory, in the form of a list.
 pub fn load(config: &Config) -> Result<Value, String> {
@@ -162,25 +169,19 @@ fn call(config: &Config, pod: &Pod, command: &str, input: &Value) -> Result<Valu
     // After a reboot, the namespace is gone.
     let netns = Some(pod.netns()).filter(|path| Path::new(path).exists());
     let failed = |error| go::os::path_error("fork/exec", &program, &error);
-    let mut child = Command::new(&program)
-        .envs([
-            ("CNI_COMMAND", command),
-            ("CNI_CONTAINERID", &pod.id),
-            ("CNI_NETNS", &netns.unwrap_or_default()),
-            ("CNI_IFNAME", INTERFACE),
-            ("CNI_ARGS", &arguments),
-            ("CNI_PATH", &dirs.join(":")),
-        ])
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .map_err(failed)?;
-    if let Some(mut stdin) = child.stdin.take() {
-        // A plugin may fail without reading.
-        let _ = stdin.write_all(input.to_string().as_bytes());
-    }
-    let output = child.wait_with_output().map_err(failed)?;
+    let mut plugin = Command::new(&program);
+    plugin.envs([
+        ("CNI_COMMAND", command),
+        ("CNI_CONTAINERID", &pod.id),
+        ("CNI_NETNS", &netns.unwrap_or_default()),
+        ("CNI_IFNAME", INTERFACE),
+        ("CNI_ARGS", &arguments),
+        ("CNI_PATH", &dirs.join(":")),
+    ]);
+    let output = tokio::runtime::Handle::current()
+        .block_on(run(plugin, &input.to_string(), PLUGIN_TIMEOUT))
+        .map_err(failed)?
+        .ok_or("netplugin failed with no error message: signal: killed")?;
     let answer = parse(&String::from_utf8_lossy(&output.stdout));
     match (answer["msg"].as_str(), answer["details"].as_str()) {
         _ if output.status.success() => Ok(answer),
@@ -190,5 +191,41 @@ fn call(config: &Config, pod: &Pod, command: &str, input: &Value) -> Result<Valu
             "netplugin failed: {:?}",
             String::from_utf8_lossy(&output.stderr)
         )),
+    }
+}
+
+/// Runs a plugin to its end; `None` if it took too long and was killed, with its children.
+async fn run(mut plugin: Command, input: &str, limit: Duration) -> io::Result<Option<Output>> {
+    let mut child = plugin
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .process_group(0)
+        .spawn()?;
+    let group = child.id();
+    let finished = async {
+        if let Some(mut stdin) = child.stdin.take() {
+            // A plugin may fail without reading.
+            let _ = stdin.write_all(input.as_bytes()).await;
+        }
+        child.wait_with_output().await
+    };
+    let output = tokio::time::timeout(limit, finished).await.ok();
+    if let (None, Some(group)) = (&output, group) {
+        let _ = killpg(Pid::from_raw(group as i32), Signal::SIGKILL);
+    }
+    output.transpose()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_plugin_that_never_reads_or_exits_times_out() {
+        let mut plugin = Command::new("sh");
+        plugin.args(["-c", "sleep 30 & wait"]);
+        let output = run(plugin, &" ".repeat(1 << 20), Duration::from_millis(20)).await;
+        assert!(output.expect("it starts").is_none());
     }
 }

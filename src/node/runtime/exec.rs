@@ -40,7 +40,7 @@ impl Process {
         let task = runtime.running_task(id)?;
         let (theirs, failure) = pipe::pipe().failed_to(WHAT)?;
         let (command, window) = task
-            .exec_checked(exec, theirs.into_nonblocking_fd().failed_to(WHAT)?)
+            .exec(exec, theirs.into_nonblocking_fd().failed_to(WHAT)?)
             .failed_to(WHAT)?;
         if let (Some(window), Some((columns, rows))) = (&window, size) {
             window.resize(columns, rows);

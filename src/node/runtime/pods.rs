@@ -111,14 +111,13 @@ fn set_up(runtime: &Runtime, pod: &mut Pod) -> Result<()> {
             argv: [&pause.config.entrypoint[..], &pause.config.cmd].concat(),
             uid: highest_id(),
             gid: highest_id(),
-            host_ipc: namespaces.host_ipc,
-            pod: Some(namespaces),
-            image: Some(images::root(runtime, &pause, &runtime.pods.dir(&pod.id))?),
-            confinement: Some(Confinement {
+            pod: namespaces,
+            image: images::root(runtime, &pause, &runtime.pods.dir(&pod.id))?,
+            confinement: Confinement {
                 no_new_privs: true,
                 one_user: highest_id() == 0,
                 ..Confinement::default()
-            }),
+            },
             read_only_root: true,
             ..ContainerSpec::default()
         };

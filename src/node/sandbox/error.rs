@@ -80,6 +80,14 @@ pub enum Error {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Preflight {
+    /// Kernel options are off, or their modules can't be loaded.
+    #[error(
+        "the kernel lacks {options}; install its modules, or reboot if it has just been upgraded"
+    )]
+    KernelFeatures {
+        /// A comma-separated list, such as `CONFIG_NFT_NAT, CONFIG_NFT_MASQ`.
+        options: String,
+    },
     /// Disabled by the sysctl that Debian and Arch kernels have.
     #[error(
         "unprivileged user namespaces are disabled (kernel.unprivileged_userns_clone = 0): \

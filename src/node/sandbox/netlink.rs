@@ -10,14 +10,18 @@ use nix::sys::socket::{
     socket,
 };
 
+use crate::spec::Subnet;
+
 const NLMSG_ERROR: u16 = 2;
 const RTM_NEWLINK: u16 = 16;
 const RTM_DELLINK: u16 = 17;
 const RTM_NEWADDR: u16 = 20;
 const RTM_NEWROUTE: u16 = 24;
+const RTM_DELROUTE: u16 = 25;
 
 const NLM_F_REQUEST: u16 = 1;
 const NLM_F_ACK: u16 = 4;
+const NLM_F_REPLACE: u16 = 0x100;
 const NLM_F_EXCL: u16 = 0x200;
 const NLM_F_CREATE: u16 = 0x400;
 
@@ -56,6 +60,28 @@ impl Message {
         self.0.extend(index.to_ne_bytes());
         self.0.extend(flags.to_ne_bytes());
         self.0.extend(flags.to_ne_bytes());
+    }
+
+    /// Appends a route in the main table.
+    fn route(&mut self, destination: Ipv4Addr, prefix: u8, gateway: Option<Ipv4Addr>) {
+        // struct rtmsg: family, lengths, tos, table, protocol, scope, type, flags.
+        let scope = gateway.map_or(libc::RT_SCOPE_LINK, |_| libc::RT_SCOPE_UNIVERSE);
+        self.0.extend([libc::AF_INET as u8, prefix, 0, 0]);
+        self.0
+            .extend([libc::RT_TABLE_MAIN, libc::RTPROT_BOOT, scope]);
+        self.0.extend([libc::RTN_UNICAST, 0, 0, 0, 0]);
+        self.attribute(RTA_DST, &destination.octets());
+        if let Some(gateway) = gateway {
+            self.attribute(RTA_GATEWAY, &gateway.octets());
+        }
+    }
+
+    fn address(&mut self, link_index: u32, address: Ipv4Addr, prefix: u8) {
+        // struct ifaddrmsg: family, prefix, flags, scope, index.
+        self.0.extend([libc::AF_INET as u8, prefix, 0, 0]);
+        self.0.extend(link_index.to_ne_bytes());
+        self.attribute(IFA_LOCAL, &address.octets());
+        self.attribute(IFA_ADDRESS, &address.octets());
     }
 
     fn attribute(&mut self, kind: u16, value: &[u8]) {
@@ -190,11 +216,7 @@ impl Netlink {
     /// Gives a link an address.
     pub(crate) fn add_address(&self, name: &str, address: Ipv4Addr, prefix: u8) -> io::Result<()> {
         let mut message = Message::new(RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL);
-        // struct ifaddrmsg: family, prefix, flags, scope, index.
-        message.0.extend([libc::AF_INET as u8, prefix, 0, 0]);
-        message.0.extend(index_of(name)?.to_ne_bytes());
-        message.attribute(IFA_LOCAL, &address.octets());
-        message.attribute(IFA_ADDRESS, &address.octets());
+        message.address(index_of(name)?, address, prefix);
         self.request(message)
     }
 
@@ -211,31 +233,37 @@ impl Netlink {
         prefix: u8,
         gateway: Option<Ipv4Addr>,
     ) -> io::Result<()> {
-        const RT_TABLE_MAIN: u8 = 254;
-        const RTPROT_BOOT: u8 = 3;
-        const RT_SCOPE_UNIVERSE: u8 = 0;
-        const RT_SCOPE_LINK: u8 = 253;
-        const RTN_UNICAST: u8 = 1;
         let mut message = Message::new(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL);
-        // struct rtmsg: family, lengths, tos, table, protocol, scope, type, flags.
-        let family = libc::AF_INET as u8;
-        message.0.extend([
-            family,
-            prefix,
-            0,
-            0,
-            RT_TABLE_MAIN,
-            RTPROT_BOOT,
-            gateway.map_or(RT_SCOPE_LINK, |_| RT_SCOPE_UNIVERSE),
-        ]);
-        message.0.extend([RTN_UNICAST, 0, 0, 0, 0]);
-        message.attribute(RTA_DST, &destination.octets());
-        if let Some(gateway) = gateway {
-            message.attribute(RTA_GATEWAY, &gateway.octets());
-        }
+        message.route(destination, prefix, gateway);
         message.attribute(RTA_OIF, &index_of(name)?.to_ne_bytes());
         self.request(message)
     }
+}
+
+/// Routes a network via `gateway` in the caller's network namespace, replacing any route to it.
+pub fn replace_route(network: Subnet, gateway: Ipv4Addr) -> io::Result<()> {
+    let mut message = Message::new(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_REPLACE);
+    message.route(network.host(0), network.prefix, Some(gateway));
+    Netlink::open()?.request(message)
+}
+
+/// Undoes [`replace_route`]. Fails if there is no such route.
+pub fn delete_route(network: Subnet, gateway: Ipv4Addr) -> io::Result<()> {
+    let mut message = Message::new(RTM_DELROUTE, 0);
+    message.route(network.host(0), network.prefix, Some(gateway));
+    Netlink::open()?.request(message)
+}
+
+/// Adds a /32 address to a link in the caller's network namespace.
+pub fn add_host_address(link: &str, address: Ipv4Addr) -> io::Result<()> {
+    Netlink::open()?.add_address(link, address, 32)
+}
+
+/// Undoes [`add_host_address`].
+pub fn remove_host_address(link: &str, address: Ipv4Addr) -> io::Result<()> {
+    let mut message = Message::new(libc::RTM_DELADDR, 0);
+    message.address(index_of(link)?, address, 32);
+    Netlink::open()?.request(message)
 }
 
 /// The index of a link in the network namespace of the caller.

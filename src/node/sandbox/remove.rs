@@ -2,11 +2,15 @@
 
 use std::fs;
 use std::io;
-use std::os::unix::fs::PermissionsExt as _;
-use std::path::Path;
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::userns::in_user_namespace;
+
+/// Directories whose relative path is longer are moved to the top before they are deleted. That
+/// bounds the length of paths, the recursion and the number of open files.
+const MAX_RELATIVE_PATH_BYTES: usize = 256;
 
 /// Deletes a directory recursively, without following symlinks. Fixes the permissions of
 /// inaccessible directories first: an overlay's work directory has mode 000.
@@ -15,22 +19,46 @@ pub fn remove_tree(path: &Path) -> io::Result<()> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         Err(error) => return Err(error),
         Ok(found) if !found.is_dir() => return fs::remove_file(path),
-        Ok(found) => {
-            let mode = found.permissions().mode();
-            if mode & 0o700 != 0o700 {
-                fs::set_permissions(path, fs::Permissions::from_mode(mode | 0o700))?;
-            }
-        }
+        Ok(_) => unlock(path)?,
     }
-    for entry in fs::read_dir(path)? {
-        let entry = entry?;
-        if entry.file_type()?.is_dir() {
-            remove_tree(&entry.path())?;
-        } else {
-            fs::remove_file(entry.path())?;
-        }
-    }
+    while empty(path, path)? {}
     fs::remove_dir(path)
+}
+
+fn unlock(dir: &Path) -> io::Result<()> {
+    match fs::symlink_metadata(dir)?.mode() {
+        mode if mode & 0o700 == 0o700 => Ok(()),
+        mode => fs::set_permissions(dir, fs::Permissions::from_mode(mode | 0o700)),
+    }
+}
+
+/// Deletes the contents of `dir`. Returns whether it moved any of them to `top` instead.
+fn empty(dir: &Path, top: &Path) -> io::Result<bool> {
+    let mut has_moved = false;
+    for entry in fs::read_dir(dir)? {
+        let entry = entry?;
+        let path = entry.path();
+        if !entry.file_type()?.is_dir() {
+            fs::remove_file(path)?;
+            continue;
+        }
+        unlock(&path)?;
+        if path.as_os_str().len() > top.as_os_str().len() + MAX_RELATIVE_PATH_BYTES {
+            fs::rename(path, unused_name(top, entry.metadata()?.ino()))?;
+            has_moved = true;
+        } else {
+            has_moved |= empty(&path, top)?;
+            fs::remove_dir(path)?;
+        }
+    }
+    Ok(has_moved)
+}
+
+fn unused_name(dir: &Path, mut number: u64) -> PathBuf {
+    while dir.join(number.to_string()).symlink_metadata().is_ok() {
+        number = number.wrapping_add(1);
+    }
+    dir.join(number.to_string())
 }
 
 /// Deletes a tree from a child process that is root in a namespace with the lab's user map.
@@ -78,5 +106,19 @@ mod tests {
         remove_tree(&tree).expect("remove");
         assert!(!tree.exists() && dir.path().join("outside").exists());
         remove_tree(&tree).expect("what is gone is gone");
+    }
+
+    #[test]
+    fn trees_deeper_than_path_max_are_removed() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let (tree, outer) = (dir.path().join("tree"), dir.path().join("outer"));
+        fs::create_dir(&tree).expect("create");
+        for length in [255, 1, 100].repeat(40) {
+            fs::create_dir(&outer).expect("create");
+            fs::rename(&tree, outer.join("d".repeat(length))).expect("nest");
+            fs::rename(&outer, &tree).expect("rename");
+        }
+        remove_tree(&tree).expect("remove");
+        assert_eq!(fs::read_dir(dir.path()).expect("list").count(), 0);
     }
 }

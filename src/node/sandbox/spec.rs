@@ -12,11 +12,20 @@ use crate::error::{Error, Result};
 pub struct Subnet {
     /// Any address of the network; its host bits are ignored.
     pub address: Ipv4Addr,
-    /// The prefix length, 1 to 30.
+    /// The prefix length; 1 to 30 for a fabric.
     pub prefix: u8,
 }
 
 impl Subnet {
+    /// Parses CIDR notation, with a prefix length from 0 to 32.
+    pub fn parse(cidr: &str) -> Option<Self> {
+        let (address, prefix) = cidr.split_once('/')?;
+        Some(Self {
+            address: address.parse().ok()?,
+            prefix: prefix.parse().ok().filter(|prefix| *prefix <= 32)?,
+        })
+    }
+
     /// The network address plus `n`.
     pub fn host(&self, n: u32) -> Ipv4Addr {
         Ipv4Addr::from((u32::from(self.address) & self.mask()) + n)
@@ -36,6 +45,12 @@ impl Subnet {
         u32::MAX
             .checked_shl(32 - u32::from(self.prefix))
             .unwrap_or(0)
+    }
+}
+
+impl std::fmt::Display for Subnet {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(formatter, "{}/{}", self.host(0), self.prefix)
     }
 }
 
@@ -165,7 +180,8 @@ pub struct NodeSpec {
     pub units: Vec<String>,
     /// Extra entries for `/etc/hosts`, which always lists all nodes.
     pub hosts: Vec<(Ipv4Addr, Vec<String>)>,
-    /// Networks behind other nodes, each with that node's address.
+    /// Networks behind nodes, each with that node's address. A route via this node itself is added
+    /// on the fabric's bridge instead.
     #[serde(default)]
     pub routes: Vec<(Subnet, Ipv4Addr)>,
 }

@@ -217,10 +217,16 @@ pub(crate) fn inherited(fd: RawFd) -> io::Result<OwnedFd> {
     Ok(unsafe { OwnedFd::from_raw_fd(fd) })
 }
 
+/// A file in `/proc/PID`; `None` if the process is gone. Its name in there need not be UTF-8.
+pub(crate) fn read_proc(pid: impl std::fmt::Display, file: &str) -> Option<String> {
+    let bytes = std::fs::read(format!("/proc/{pid}/{file}")).ok()?;
+    Some(String::from_utf8_lossy(&bytes).into_owned())
+}
+
 /// A process's start time in clock ticks since boot, which with the PID identifies it uniquely.
 /// `None` if it doesn't exist or is a zombie.
 pub(crate) fn start_time(pid: i32) -> Option<u64> {
-    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
+    let stat = read_proc(pid, "stat")?;
     // The name may contain spaces and parentheses, so look for the last `)`.
     let rest = &stat[stat.rfind(')')? + 2..];
     let mut fields = rest.split(' ');

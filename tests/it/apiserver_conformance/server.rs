@@ -241,6 +241,23 @@ impl Server {
         self.cluster.directory.path().join(name)
     }
 
+    /// The keys in etcd that start with `prefix`, as etcdctl prints them.
+    pub fn keys(&self, prefix: &str) -> String {
+        let mut etcdctl = assert_cmd::Command::new(program());
+        etcdctl.args([
+            "etcdctl",
+            "--endpoints",
+            &self.cluster.etcd_url,
+            "--command-timeout=60s",
+            "--dial-timeout=60s",
+        ]);
+        let done = etcdctl
+            .args(["get", prefix, "--prefix", "--keys-only"])
+            .assert()
+            .success();
+        String::from_utf8_lossy(&done.get_output().stdout).into()
+    }
+
     /// Writes a kubeconfig for a [`Request::user`], and returns its path.
     pub fn kubeconfig(&self, user: &str) -> PathBuf {
         let name = user.replace([' ', ':'], "-");

@@ -16,7 +16,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
-use kube_api::object::{name, namespace, remove, text};
+use kube_api::object::{condition_true, name, namespace, remove, text};
 use kube_api::resources::Registry;
 use regex_lite::Regex;
 use serde_json::{Value, json};
@@ -25,7 +25,15 @@ use testkit::Transcript;
 use super::rows;
 use super::server::{Request, Server, Setup};
 
-const TABLES: [&str; 5] = ["pods", "workloads", "network", "storage", "others"];
+const DEFINITION: &str = "CustomResourceDefinition";
+const TABLES: [&str; 6] = [
+    "pods",
+    "workloads",
+    "network",
+    "storage",
+    "others",
+    "definitions",
+];
 
 #[test]
 fn every_kind_is_validated_as_by_the_reference() {
@@ -103,13 +111,20 @@ impl Subject {
             let (answer, created) = send(server, "POST", &self.collection, body, &Value::Null);
             assert!(answer.starts_with("201"), "{body}: {answer}");
             (self.manifest, self.stored, self.created) = (body.clone(), created.clone(), created);
+            if body["kind"] == DEFINITION {
+                // The server writes its status right away.
+                let get = Request::new("GET", &format!("{}/{}", self.collection, name(body)), "");
+                self.stored = server
+                    .until(&get, &|got| condition_true(&got.json(), "Established"))
+                    .json();
+                remove(&mut self.stored, "metadata.managedFields");
+            }
             return answer;
         }
         let (verb, query) = verb
             .strip_suffix('!')
             .map_or((verb, "?dryRun=All"), |verb| (verb, ""));
         let own = name(&self.manifest);
-        let renamed = |object| changed(object, &json!({"metadata.name": "new"}));
         let bare = json!({"metadata": {"name": own}});
         let (method, path, base, before) = match verb {
             "create" => (
@@ -136,6 +151,14 @@ impl Subject {
         }
         answer
     }
+}
+
+fn renamed(object: &Value) -> Value {
+    let names = match text(object, "kind") {
+        DEFINITION => json!({"metadata.name": "news.example.com", "spec.names.plural": "news"}),
+        _ => json!({"metadata.name": "new"}),
+    };
+    changed(object, &names)
 }
 
 /// Returns the answer as it is recorded, and the response's body.

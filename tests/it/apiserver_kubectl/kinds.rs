@@ -1,49 +1,20 @@
-//! Kinds that are registered and removed while the API server runs.
+//! Custom kinds together with the controllers, watches and etcd.
 
-use apiserver::Kinds;
-use kube_api::resources::{Resource, Subresource};
-use kube_api::table::Column;
 use serde_json::{Value, json};
-use tokio::runtime::Runtime;
 
 use super::{Cluster, Process};
 
 const VERSION: &str = "k1.37";
-
-/// A cluster whose API server runs in this process, on the returned runtime.
-fn start() -> (Runtime, Cluster, Kinds) {
-    let (mut cluster, kinds) = (Cluster::start(), Kinds::default());
-    cluster.apiserver = None;
-    let server = apiserver::embedded(cluster.apiserver_args(), kinds.clone());
-    let runtime = Runtime::new().unwrap();
-    runtime.spawn(async { server.await.unwrap() });
-    cluster.wait_until_ready();
-    (runtime, cluster, kinds)
-}
-
-fn custom(kind: &str, plural: &str) -> Resource {
-    let size = json!({"type": "integer", "description": "How big it is."});
-    let spec = json!({"type": "object", "properties": {"size": size}});
-    let schema = json!({"type": "object", "properties": {"spec": spec}});
-    Resource::custom("example.com/v1", kind, plural, schema)
-}
-
-fn widgets() -> Resource {
-    custom("Widget", "widgets")
-        .short(&["wg"])
-        .subresources(&[Subresource::STATUS])
-        .selectable(&["spec.size"])
-        .columns(&[Column::new("Size", "integer").at(".spec.size")])
-}
+const DEFINE: &str = "apply -f tests/it/kubectl_side_by_side/widgets.yaml";
 
 fn words(line: &str) -> Vec<&str> {
     line.split_whitespace().collect()
 }
 
-/// The command line that applies an object.
-fn apply(cluster: &Cluster, kind: &str, name: &str, spec: Value) -> String {
-    let object = json!({"apiVersion": "example.com/v1", "kind": kind,
-        "metadata": {"name": name}, "spec": spec});
+/// The command line that applies a widget.
+fn widget(cluster: &Cluster, name: &str, size: u32) -> String {
+    let object = json!({"apiVersion": "example.com/v1", "kind": "Widget",
+        "metadata": {"name": name}, "spec": {"size": size}});
     format!(
         "apply -f {}",
         cluster.write("object.json", &object.to_string())
@@ -51,68 +22,54 @@ fn apply(cluster: &Cluster, kind: &str, name: &str, spec: Value) -> String {
 }
 
 #[test]
-fn a_registered_kind_is_discovered_served_and_listed() {
-    let (_runtime, cluster, kinds) = start();
+fn controllers_work_on_custom_kinds() {
+    let cluster = Cluster::start();
     let ok = |line: &str| cluster.ok(VERSION, &words(line));
-    let fails = |line: &str, reason: &str| {
-        let error = cluster.err(VERSION, &words(line));
-        assert!(error.contains(reason), "{line}: {error}");
+    let shows = |line: &str, expected: &str| cluster.until(line, |_| ok(line) == expected);
+    let own = |owner: &str, dependent: &str| {
+        let owner: Value = serde_json::from_str(&ok(&format!("get {owner} -o json"))).unwrap();
+        let patch = json!({"metadata": {"ownerReferences": [{"apiVersion": owner["apiVersion"],
+            "kind": owner["kind"], "name": owner["metadata"]["name"], "uid": owner["metadata"]["uid"]}]}});
+        ok(&format!("patch {dependent} --type=merge -p {patch}"));
     };
-    let widget = |name, spec| apply(&cluster, "Widget", name, spec);
-    fails("get widgets", "doesn't have a resource type");
-
-    kinds.register(widgets()).unwrap();
-    assert_eq!(
-        words(&ok("api-resources --api-group=example.com --no-headers")),
-        ["widgets", "wg", "example.com/v1", "true", "Widget"]
-    );
-    assert!(ok("get --raw /apis/example.com/v1").contains("widgets/status"));
-    assert!(ok("explain widget.spec.size").contains("How big it is."));
-
-    ok(&widget("a", json!({"size": 1})));
-    ok(&widget("b", json!({"size": 2})));
-    ok(&widget("b", json!({"size": 3})));
-    assert_eq!(ok("get wg"), "NAME   SIZE\na      1\nb      3");
-    assert_eq!(ok("get wg b -o jsonpath={.metadata.generation}"), "2");
-    assert_eq!(
-        ok("get wg -o name --field-selector spec.size=3"),
-        "widget.example.com/b"
-    );
-    fails(&widget("c", json!({"sise": 1})), "unknown field");
-    fails(&widget("c", json!({"size": "big"})), "spec.size");
-    // To validate an unknown kind, Google's kubectl would list CRDs, which aren't served.
-    let typo = apply(&cluster, "Widgit", "c", json!({}));
-    fails(&format!("{typo} --validate=false"), "no matches for kind");
-    fails("get --raw /apis/example.com/v1/widgits", "NotFound");
-
-    // Sharing a name with a built-in kind doesn't bring its defaults, admission or validation.
-    for (kind, plural) in [
-        ("Pod", "pods"),
-        ("Service", "services"),
-        ("Binding", "bindings"),
-    ] {
-        kinds.register(custom(kind, plural)).unwrap();
-        let line = apply(&cluster, kind, "x", json!({"size": 1}));
-        assert_eq!(
-            ok(&format!("{line} -o jsonpath={{.spec}}{{.status}}")),
-            r#"{"size":1}"#
-        );
+    ok(DEFINE);
+    for name in ["a", "b", "c"] {
+        ok(&widget(&cluster, name, 1));
+        ok(&format!("create configmap {name}"));
     }
+    own("cm/a", "wg/a");
+    own("wg/b", "cm/b");
+    own("wg/c", "cm/c");
+    ok("delete cm/a wg/b --cascade=foreground --timeout=60s");
+    shows(
+        "get wg/a cm/b cm/c --ignore-not-found -o name",
+        "configmap/c",
+    );
 
-    // The namespace controller learns of the kind through discovery.
     ok("create namespace doomed");
-    ok(&format!("{} -n doomed", widget("d", json!({}))));
+    ok(&format!("{} -n doomed", widget(&cluster, "d", 1)));
+    ok("create quota q -n doomed --hard=count/widgets.example.com=1");
+    shows("get quota q -n doomed -o jsonpath={.status.used.*}", "1");
+    let refusal = cluster.err(
+        VERSION,
+        &words(&format!("{} -n doomed", widget(&cluster, "e", 1))),
+    );
+    assert!(refusal.contains("exceeded quota"), "{refusal}");
     ok("delete namespace doomed --timeout=60s");
-    assert_eq!(ok("get wg -A -o jsonpath={.items[*].metadata.name}"), "a b");
+    assert_eq!(ok("get wg -A -o jsonpath={.items[*].metadata.name}"), "c");
+
+    ok("delete crd widgets.example.com --timeout=60s");
+    shows("get cm/c --ignore-not-found -o name", "");
 }
 
 #[test]
-fn a_registered_kind_is_watched_until_it_is_removed() {
-    let (_runtime, cluster, kinds) = start();
+fn a_custom_kind_survives_a_restart_and_is_watched_until_it_is_deleted() {
+    let mut cluster = Cluster::start();
+    cluster.ok(VERSION, &words(DEFINE));
+    cluster.ok(VERSION, &words(&widget(&cluster, "a", 1)));
+    cluster.apiserver = None;
+    cluster.start_apiserver();
     let ok = |line: &str| cluster.ok(VERSION, &words(line));
-    let widget = |name, size: u32| ok(&apply(&cluster, "Widget", name, json!({"size": size})));
-    kinds.register(widgets()).unwrap();
-    widget("a", 1);
 
     let log = cluster.file("watch.log");
     let args = words("get widgets --watch --output-watch-events --no-headers");
@@ -125,23 +82,20 @@ fn a_registered_kind_is_watched_until_it_is_removed() {
         })
     };
     sees("ADDED a 1");
-    widget("a", 2);
-    widget("b", 3);
+    ok(&widget(&cluster, "a", 2));
+    ok(&widget(&cluster, "b", 3));
     ok("delete widget a");
     sees("ADDED a 1  MODIFIED a 2  ADDED b 3  DELETED a 2");
 
-    assert!(kinds.remove(&widgets()));
+    ok("delete crd widgets.example.com --timeout=60s");
     cluster.until("the watch ends", |_| {
         watch.borrow_mut().0.try_wait().unwrap().is_some()
     });
     for path in ["/apis", "/openapi/v3"] {
         assert!(!ok(&format!("get --raw {path}")).contains("example.com"));
     }
-    let error = cluster.err(VERSION, &words("get --raw /apis/example.com/v1/widgets"));
-    assert!(error.contains("NotFound"), "{error}");
 
-    // The objects stayed in etcd, and a new cache picks them up.
-    kinds.register(widgets()).unwrap();
-    widget("c", 4);
-    assert_eq!(ok("get wg -o jsonpath={.items[*].metadata.name}"), "b c");
+    ok(DEFINE);
+    ok(&widget(&cluster, "c", 4));
+    assert_eq!(ok("get wg -o jsonpath={.items[*].metadata.name}"), "c");
 }

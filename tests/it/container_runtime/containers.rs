@@ -135,7 +135,7 @@ const REFUSED: &[(Adjust, &str)] = &[
     ),
     (
         |c| mount(c, "/etc/passwd").readonly = true,
-        "Not a directory (os error 20)",
+        "to rootfs at \"/etc/passwd\": not a directory",
     ),
 ];
 

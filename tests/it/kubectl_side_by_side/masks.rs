@@ -115,7 +115,7 @@ pub fn mask(text: &str) -> String {
             rest = &rest[end..];
         }
         // Versions grow.
-        if masked.contains("resourceVersion") {
+        if masked.contains("resourceVersion") || masked.contains("Resource Version:") {
             masked = digits_gone(&masked);
         }
         out.push_str(&masked);

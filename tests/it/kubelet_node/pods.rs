@@ -14,7 +14,8 @@ fn quote(text: &str) -> String {
     format!("'{}'", text.replace('\'', r"'\''"))
 }
 
-fn run(table: &str) {
+/// A script that runs a table, and prints the rows that fail.
+pub fn script(table: &str) -> String {
     let (mut manifests, mut rows) = (String::new(), String::new());
     for line in table
         .lines()
@@ -33,10 +34,19 @@ fn run(table: &str) {
         }
     }
     let functions = include_str!("pods.sh");
-    let script = format!(
-        "{functions}\necho '== rows'\n{{\n{manifests}}} | kubectl create -f - >/dev/null\n{rows}echo done; echo '== end'\n"
-    );
-    let text = on_cluster("workers = 1", &script);
+    if !manifests.is_empty() {
+        manifests = format!("{{\n{manifests}}} | kubectl create -f - >/dev/null\n");
+    }
+    format!("{functions}\necho '== rows'\n{manifests}{rows}echo done; echo '== end'\n")
+}
+
+fn run(table: &str) {
+    run_on("workers = 1", table);
+}
+
+/// Runs a table on a new cluster; `shape` is the contents of its `[cluster]`.
+pub fn run_on(shape: &str, table: &str) {
+    let text = on_cluster(shape, &script(table));
     assert!(section(&text, "rows") == "done\n", "{text}");
 }
 
@@ -53,4 +63,14 @@ fn containers_get_their_environment_volumes_and_network() {
 #[test]
 fn a_broken_runtime_makes_the_node_not_ready() {
     run(include_str!("runtime.rows"));
+}
+
+#[test]
+fn a_workers_kubelet_serves_only_authorized_clients() {
+    run(include_str!("server.rows"));
+}
+
+#[test]
+fn unusual_and_mistaken_pods_behave_as_in_kubernetes() {
+    run(include_str!("edges.rows"));
 }

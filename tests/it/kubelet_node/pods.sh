@@ -40,5 +40,6 @@ condition() { status "$1" "conditions[?(@.type==\"$2\")].$3"; }
 events() { kubectl get events --field-selector "involvedObject.name=$1${2:+,reason=$2}" -o 'jsonpath={.items[*].message}'; }
 logs() { kubectl logs "$@"; }
 inside() { kubectl exec "$1" -c c -- sh -c "$2"; }
-fetch() ( exec 3<>"/dev/tcp/$(status "$1" podIP)/80" && printf 'GET / HTTP/1.0\r\n\r\n' >&3 && cat <&3 )
+fetch() { request "$(status "$1" podIP)" 80; }
+request() ( exec 3<>"/dev/tcp/$1/$2" && printf 'GET / HTTP/1.0\r\n\r\n' >&3 && cat <&3 )
 node_ready() { kubectl get node "$1" -o 'jsonpath={range .status.conditions[?(@.type=="Ready")]}{.status} {.message}{end}'; }

@@ -6,6 +6,8 @@ use go::fmt::{go_syntax, verb_v};
 use serde_json::{Map, Value};
 
 use super::set::{FieldSet, describe};
+use crate::resources::Resource;
+use crate::schema::structural::{self, EMBEDDED, IMPLIED, LIST_TYPE, MAP_TYPE};
 use crate::schema::{self, Struct, Type};
 
 /// How a value is divided among owners.
@@ -17,6 +19,9 @@ pub(super) enum Layout<'a> {
     Map(&'a Type),
     /// A list whose items are identified by these fields or, without any, by their values.
     List(&'a Type, &'static [&'static str]),
+    /// A part of a custom object, and whether it is an API object itself. Without a schema, maps
+    /// are divided and lists aren't.
+    Custom(&'a Value, bool),
 }
 
 /// How two values differ.
@@ -28,6 +33,53 @@ pub(super) struct Difference {
 }
 
 impl<'a> Layout<'a> {
+    pub fn root(resource: &'a Resource, shape: Option<&'a Struct>) -> Layout<'a> {
+        match resource.structural() {
+            Some(schema) => Layout::Custom(schema, true),
+            None => shape.map_or(Layout::Atomic, Layout::Struct),
+        }
+    }
+
+    fn custom(schema: &'a Value) -> Layout<'a> {
+        if schema[MAP_TYPE] == "atomic" {
+            return Layout::Atomic;
+        }
+        Layout::Custom(schema, schema[EMBEDDED] == true)
+    }
+
+    /// Whether the parts of `value` can have different owners.
+    fn divides(self, value: &Value) -> bool {
+        match (self, value) {
+            (Layout::Struct(_) | Layout::Map(_) | Layout::Custom(..), Value::Object(_))
+            | (Layout::List(..), Value::Array(_)) => true,
+            (Layout::Custom(schema, _), Value::Array(_)) => {
+                matches!(schema[LIST_TYPE].as_str(), Some("set" | "map"))
+            }
+            _ => false,
+        }
+    }
+
+    /// Whether a step leads to a named field, rather than to an entry or an item.
+    fn declares(self, step: &str) -> bool {
+        match (self, step.strip_prefix("f:")) {
+            (Layout::Custom(_, true), Some(name)) if IMPLIED.contains(&name) => true,
+            (Layout::Custom(schema, _), Some(name)) => schema["properties"].get(name).is_some(),
+            _ => matches!(self, Layout::Struct(_)),
+        }
+    }
+
+    /// The step to an item of a divided list.
+    fn step(self, item: &Value) -> String {
+        match self {
+            Layout::List(_, keys) => item_step(keys, item),
+            Layout::Custom(schema, _) if schema[LIST_TYPE] == "map" => format!(
+                "k:{}",
+                structural::item_key(schema, item).unwrap_or_default()
+            ),
+            _ => item_step(&[], item),
+        }
+    }
+
     fn of(kind: &'a Type) -> Layout<'a> {
         match kind {
             Type::Struct(shape) if !schema::is_atomic(&shape.name) => Layout::Struct(shape),
@@ -38,12 +90,22 @@ impl<'a> Layout<'a> {
 
     /// The layout of the part that a step leads to.
     fn part(self, step: &str) -> Layout<'a> {
+        let field = step.strip_prefix("f:").unwrap_or(step);
         let shape = match self {
             Layout::Atomic => return self,
             Layout::Map(item) | Layout::List(item, _) => return Layout::of(item),
             Layout::Struct(shape) => shape,
+            Layout::Custom(_, true) if field == "metadata" => {
+                return Layout::Struct(schema::object_meta());
+            }
+            Layout::Custom(schema, _) => {
+                return Layout::custom(
+                    schema
+                        .get("items")
+                        .unwrap_or(structural::field(schema, field)),
+                );
+            }
         };
-        let field = step.strip_prefix("f:").unwrap_or(step);
         match (shape.fields.get(field), field) {
             (Some(Type::List(item)), _) => schema::apply_keys(&shape.name, field)
                 .map_or(Layout::Atomic, |keys| Layout::List(item, keys)),
@@ -55,13 +117,10 @@ impl<'a> Layout<'a> {
 
     /// The parts of a value, in order, each with its step.
     fn parts(self, value: &Value) -> Vec<(String, &Value)> {
-        match (self, value) {
-            (Layout::Struct(_) | Layout::Map(_), Value::Object(fields)) => {
-                fields.iter().map(|(k, v)| (format!("f:{k}"), v)).collect()
-            }
-            (Layout::List(_, keys), Value::Array(items)) => {
-                items.iter().map(|v| (item_step(keys, v), v)).collect()
-            }
+        match value {
+            _ if !self.divides(value) => Vec::new(),
+            Value::Object(fields) => fields.iter().map(|(k, v)| (format!("f:{k}"), v)).collect(),
+            Value::Array(items) => items.iter().map(|v| (self.step(v), v)).collect(),
             _ => Vec::new(),
         }
     }
@@ -69,12 +128,12 @@ impl<'a> Layout<'a> {
     /// The fields that applying `value` claims.
     pub fn fields(self, value: &Value) -> FieldSet {
         let mut set = FieldSet {
-            member: matches!(self, Layout::Atomic),
+            member: !self.divides(value),
             ..FieldSet::default()
         };
         for (step, part) in self.parts(value) {
             let mut child = self.part(&step).fields(part);
-            child.member |= !matches!(self, Layout::Struct(_))
+            child.member |= !self.declares(&step)
                 || part.is_null()
                 || part.as_object().is_some_and(Map::is_empty);
             set.insert(&step, child);
@@ -105,7 +164,7 @@ impl<'a> Layout<'a> {
 
     pub fn merge(self, live: &Value, applied: &Value) -> Value {
         let parts = self.parts(live);
-        if parts.is_empty() {
+        if parts.is_empty() || !applied.is_null() && !self.divides(applied) {
             return applied.clone();
         }
         let Value::Object(fields) = live else {
@@ -142,21 +201,22 @@ impl<'a> Layout<'a> {
     /// Removes the parts of `value` that are in `released` and not in `owned`. The field of a
     /// struct counts as being in a set if any part of it is.
     pub fn prune(self, value: &mut Value, released: &FieldSet, owned: Option<&FieldSet>) {
-        let has = |set: &FieldSet| set.member || matches!(self, Layout::Struct(_));
         let keep = |step: String, part: &mut Value| {
             let Some(released) = released.children.get(&step) else {
                 return true;
             };
             let owned = owned.and_then(|set| set.children.get(&step));
             self.part(&step).prune(part, released, owned);
+            let has = |set: &FieldSet| set.member || self.declares(&step);
             !has(released) || owned.is_some_and(has)
         };
-        match (self, value) {
-            (Layout::Struct(_) | Layout::Map(_), Value::Object(fields)) => {
+        match value {
+            _ if !self.divides(value) => {}
+            Value::Object(fields) => {
                 fields.retain(|name, part| keep(format!("f:{name}"), part));
             }
-            (Layout::List(_, keys), Value::Array(items)) => {
-                items.retain_mut(|item| keep(item_step(keys, item), item));
+            Value::Array(items) => {
+                items.retain_mut(|item| keep(self.step(item), item));
             }
             _ => {}
         }

@@ -8,8 +8,8 @@ use serde_json::Value;
 use super::{Conversion, Resource, Subresource, split_api_version};
 use crate::schema::Schema;
 use crate::strategy::Strategy;
-use crate::table::{AGE, Cells, Column, Printer};
-use crate::validate::{NameFormat, Rules};
+use crate::table::{Cells, Column, Printer};
+use crate::validate::{self, NameFormat, Rules};
 
 const ALL_VERBS: &[&str] = &[
     "create",
@@ -55,16 +55,34 @@ impl Resource {
     }
 
     /// A namespaced kind that is defined at run time. It supports all verbs and is stored
-    /// under `GROUP/PLURAL`, like a custom resource. `schema` is its OpenAPI v3 schema, of which
-    /// field names and types are enforced; `apiVersion`, `kind` and `metadata` are implied.
-    pub fn custom(api_version: &str, kind: &str, plural: &str, schema: Value) -> Resource {
+    /// under `GROUP/PLURAL`, like a custom resource. `schema` is its OpenAPI v3 schema, in which
+    /// `apiVersion`, `kind` and `metadata` are implied.
+    pub fn custom(
+        api_version: &str,
+        kind: &str,
+        plural: &str,
+        schema: impl Into<Arc<Value>>,
+    ) -> Resource {
         let (group, version) = split_api_version(api_version);
         let name: Vec<&str> = group.rsplit('.').chain([version, kind]).collect();
-        let schema = Schema::custom(name.join("."), schema);
-        Resource::with_schema(api_version, kind, plural, true, schema)
+        let schema = Schema::custom(name.join("."), schema.into());
+        let mut resource = Resource::with_schema(api_version, kind, plural, true, schema);
+        resource.verbs = strings(&[
+            "delete",
+            "deletecollection",
+            "get",
+            "list",
+            "patch",
+            "create",
+            "update",
+            "watch",
+        ]);
+        resource
             .stored_at(&format!("{group}/{plural}"))
             .generation()
-            .columns(&[AGE])
+            .conditional_updates()
+            .any_finalizers()
+            .warn(validate::custom::warnings)
     }
 
     /// Sets the short names.

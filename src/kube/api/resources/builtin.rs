@@ -7,9 +7,10 @@
 use std::sync::{Arc, LazyLock};
 
 use k8s_openapi::api;
+use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions;
 
 use super::builder::of;
-use super::{Resource, Subresource};
+use super::{Resource, Subresource, custom};
 use crate::table::{self, AGE, Column, NAME, boolean, integer, rows, string, wide, workload};
 use crate::validate::{self, dns_label, path_segment, status, warnings};
 use crate::{autoscaling, defaults, events, strategy};
@@ -384,6 +385,24 @@ kinds! {
         webhooks(of::<api::admissionregistration::v1::MutatingWebhookConfiguration>());
     VALIDATING_WEBHOOK_CONFIGURATIONS =
         webhooks(of::<api::admissionregistration::v1::ValidatingWebhookConfiguration>());
+
+    CUSTOM_RESOURCE_DEFINITIONS = of::<apiextensions::v1::CustomResourceDefinition>()
+        .short(&["crd", "crds"])
+        .category("api-extensions")
+        .stored_at("apiextensions.k8s.io/customresourcedefinitions")
+        .subresources(&[STATUS])
+        .generation()
+        .conditional_updates()
+        .any_finalizers()
+        .defaults(custom::definition::defaults)
+        .strategy(custom::definition::strategy)
+        .rules(validate::custom::definition::definition)
+        .status_rules(validate::custom::definition::status)
+        .warn(validate::custom::definition::warnings)
+        .table(custom::definition::cells, &[
+            string("Scope"), string("Versions"), Column::new("Created At", "date"), wide("Group"),
+            wide("Kind"), wide("ShortNames"), boolean("Established").wide(),
+        ]);
 
     PRIORITY_CLASSES = of::<api::scheduling::v1::PriorityClass>()
         .short(&["pc"])

@@ -33,7 +33,7 @@ impl Registry {
     /// # Errors
     /// A name is malformed or already used in the group, the kind's etcd keys would overlap
     /// with another's, its versions disagree, or a column has no valid path.
-    pub fn register(&mut self, resource: Resource) -> Result<Arc<Resource>, RegisterError> {
+    pub fn register(&mut self, resource: Arc<Resource>) -> Result<(), RegisterError> {
         let problem = malformed_name(&resource)
             .or_else(|| resource.printer.problem())
             .or_else(|| self.iter().find_map(|other| conflict(&resource, other)));
@@ -43,17 +43,8 @@ impl Registry {
                 reason,
             });
         }
-        let resource = Arc::new(resource);
-        self.resources.push(Arc::clone(&resource));
-        Ok(resource)
-    }
-
-    /// Removes one version of a kind. False if it is built in or not registered.
-    pub fn remove(&mut self, resource: &Resource) -> bool {
-        let before = self.resources.len();
-        self.resources
-            .retain(|own| own.is_builtin() || **own != *resource);
-        self.resources.len() < before
+        self.resources.push(resource);
+        Ok(())
     }
 
     /// Every version of every kind.

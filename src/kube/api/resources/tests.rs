@@ -73,12 +73,12 @@ fn builtin_kinds_are_consistent() {
 }
 
 #[test]
-fn kinds_are_registered_and_removed() {
+fn kinds_are_registered() {
     let mut registry = Registry::builtin().clone();
     let [v2, v1] = ["a.io/v2", "a.io/v1"].map(|version| {
-        registry
-            .register(custom(version, "Service", "services"))
-            .unwrap()
+        let resource = Arc::new(custom(version, "Service", "services"));
+        registry.register(Arc::clone(&resource)).unwrap();
+        resource
     });
     assert_eq!(registry.by_name("services"), Some(&*SERVICES));
     assert_eq!(registry.by_name("services.a.io"), Some(&v2));
@@ -87,21 +87,14 @@ fn kinds_are_registered_and_removed() {
         registry.stored().len(),
         Registry::builtin().stored().len() + 1
     );
-    assert_eq!(
-        v1.to_served(&json!({"apiVersion": "a.io/v2"}))["apiVersion"],
-        "a.io/v1"
-    );
-
-    assert!(registry.remove(&v2));
-    assert_eq!(registry.by_name("services.a.io"), Some(&v1));
-    assert!(!registry.remove(&v2));
-    assert!(!registry.remove(&SERVICES));
 }
 
 #[test]
 fn malformed_and_conflicting_kinds_are_rejected() {
     let mut registry = Registry::builtin().clone();
-    registry.register(custom("a.io/v1", "Cat", "cats")).unwrap();
+    registry
+        .register(custom("a.io/v1", "Cat", "cats").into())
+        .unwrap();
     let (dogs, size) = (
         || custom("a.io/v1", "Dog", "dogs"),
         || Column::new("Size", "integer"),
@@ -120,31 +113,12 @@ fn malformed_and_conflicting_kinds_are_rejected() {
         (dogs().columns(&[size()]), "no path"),
         (dogs().columns(&[size().at(".a[")]), "column \"Size\""),
     ] {
-        let error = registry.register(resource).expect_err(reason).to_string();
+        let error = registry
+            .register(resource.into())
+            .expect_err(reason)
+            .to_string();
         assert!(error.contains(reason), "{error}");
     }
-}
-
-#[test]
-fn a_custom_schema_prunes_and_checks_types() {
-    let schema = json!({"properties": {
-        "spec": {"properties": {"size": {"type": "integer"}}},
-        "free": {"properties": {}, "x-kubernetes-preserve-unknown-fields": true}}});
-    let cats = Resource::custom("a.io/v1", "Cat", "cats", schema);
-    let mut cat = json!({"metadata": {"nam": "a"}, "spec": {"size": 1, "x": 1}, "free": {"x": 1}});
-    assert_eq!(cats.decode(&mut cat).unwrap(), ["metadata.nam", "spec.x"]);
-    assert!(cats.decode(&mut json!({"spec": {"size": "big"}})).is_err());
-}
-
-#[test]
-fn a_recursive_schema_can_be_read() {
-    use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::JSONSchemaProps;
-    assert!(
-        Schema::of::<JSONSchemaProps>()
-            .root()
-            .fields
-            .contains_key("not")
-    );
 }
 
 #[test]

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::Resource;
 use crate::object::{self, copy, remove, set};
 use crate::strategy::{Write, content, inherit, keep_metadata, next_generation};
-use crate::validate::{FieldError, check, metadata};
+use crate::validate::{FieldError, check, custom, metadata};
 
 impl Resource {
     /// Sets what the server owns and undoes what the request may not change. Call it after mutating
@@ -32,7 +32,45 @@ impl Resource {
             _ if !self.has_generation => {}
             None => set(new, "metadata.generation", json!(1)),
             Some(old) if content(old).ne(content(new)) => next_generation(new, old),
+            // Without the subresource, the status is a field like any other.
+            Some(old) if !self.has_subresource("status") && old["status"] != new["status"] => {
+                next_generation(new, old)
+            }
             Some(_) => {}
+        }
+    }
+
+    /// Marks an object as terminating. A shortened grace period counts from the first deletion.
+    /// `now` is in seconds since the Unix epoch.
+    pub fn mark_deleted(&self, object: &mut Value, seconds: i64, now: i64) {
+        let previous = object::int(object, "metadata.deletionGracePeriodSeconds").unwrap_or(0);
+        let end = match crate::time::parse(object::text(object, "metadata.deletionTimestamp")) {
+            Some(_) if previous == 0 => return,
+            Some(end) => end.saturating_sub(previous - seconds).max(now),
+            None => {
+                if let Some(generation) = object::int(object, "metadata.generation") {
+                    set(
+                        object,
+                        "metadata.generation",
+                        generation.saturating_add(1).into(),
+                    );
+                }
+                now + seconds
+            }
+        };
+        set(
+            object,
+            "metadata.deletionTimestamp",
+            crate::time::rfc3339(end).into(),
+        );
+        if self.is(&super::NAMESPACES) {
+            set(object, "status.phase", json!("Terminating"));
+        } else {
+            set(
+                object,
+                "metadata.deletionGracePeriodSeconds",
+                seconds.into(),
+            );
         }
     }
 
@@ -73,6 +111,9 @@ impl Resource {
         let validation = &self.validation;
         check(object, old, &|object| {
             metadata(validation, object, subresource);
+            if let (Some(kind), Some(schema)) = (&self.custom, self.structural()) {
+                return custom::object(kind.replica_paths(), schema, object, subresource);
+            }
             match validation
                 .subresources
                 .iter()

@@ -6,12 +6,11 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use schemars::{JsonSchema, SchemaGenerator};
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 
 use super::{Struct, Type};
-use crate::object::{flag, map, set, text};
-
-const PRESERVE_UNKNOWN: &str = "x-kubernetes-preserve-unknown-fields";
+use crate::object::{flag, map, text};
+use crate::schema::structural::{self, INT_OR_STRING, PRESERVE_UNKNOWN};
 
 /// The schema of a kind. Nothing is generated before it is needed.
 pub(crate) struct Schema {
@@ -26,7 +25,7 @@ enum Source {
     },
     Custom {
         name: String,
-        schema: Value,
+        schema: Arc<Value>,
     },
 }
 
@@ -46,10 +45,18 @@ impl Schema {
     }
 
     /// An OpenAPI v3 schema, to be published as the definition `name`.
-    pub(crate) fn custom(name: String, schema: Value) -> Schema {
+    pub(crate) fn custom(name: String, schema: Arc<Value>) -> Schema {
         Schema {
             source: Source::Custom { name, schema },
             root: OnceLock::new(),
+        }
+    }
+
+    /// The OpenAPI schema of a custom kind.
+    pub(crate) fn structural(&self) -> Option<&Value> {
+        match &self.source {
+            Source::Builtin { .. } => None,
+            Source::Custom { schema, .. } => Some(schema),
         }
     }
 
@@ -70,15 +77,9 @@ impl Schema {
         match &self.source {
             Source::Builtin { generate, .. } => generate(generator).to_value(),
             Source::Custom { schema, .. } => {
-                let mut schema = schema.clone();
+                let mut schema = Value::clone(schema);
                 let metadata = generator.subschema_for::<ObjectMeta>().to_value();
-                set(
-                    &mut schema,
-                    "properties.apiVersion",
-                    json!({"type": "string"}),
-                );
-                set(&mut schema, "properties.kind", json!({"type": "string"}));
-                set(&mut schema, "properties.metadata", metadata);
+                structural::complete(&mut schema, &metadata);
                 schema
             }
         }
@@ -142,7 +143,7 @@ impl Converter<'_> {
         if let Some((_, target)) = text(schema, "$ref").rsplit_once('/') {
             return self.definition(target);
         }
-        if flag(schema, "x-kubernetes-int-or-string") {
+        if flag(schema, INT_OR_STRING) {
             return Type::IntOrString;
         }
         if schema.get("properties").is_some() {

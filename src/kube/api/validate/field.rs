@@ -153,7 +153,8 @@ impl<'a> Field<'a> {
         }
     }
 
-    fn with(&self, value: &'a Value, step: &str) -> Field<'a> {
+    /// A value below this one. `step` is `.name` or `[key]`.
+    pub(super) fn with(&self, value: &'a Value, step: &str) -> Field<'a> {
         let path = format!("{}{step}", self.path);
         Field {
             value,
@@ -201,7 +202,7 @@ impl<'a> Field<'a> {
 
 /// Error reporting.
 impl Field<'_> {
-    fn add(&self, error: FieldError) {
+    pub(super) fn add(&self, error: FieldError) {
         let list = if self.declared {
             &self.found.declared
         } else {
@@ -266,6 +267,15 @@ impl Field<'_> {
     pub(crate) fn too_long(&self, most: usize) {
         let message = format!("Too long: may not be more than {most} bytes");
         self.add_text("FieldValueTooLong", message);
+    }
+
+    /// Reports a list or map of `count` items, where `most` are allowed.
+    pub(crate) fn too_many(&self, count: usize, most: usize) {
+        let items = if most == 1 { "item" } else { "items" };
+        self.add_text(
+            "FieldValueTooMany",
+            format!("Too many: {count}: must have at most {most} {items}"),
+        );
     }
 
     /// Reports a missing value.
@@ -427,8 +437,7 @@ impl Field<'_> {
     pub(crate) fn at_most_items(&self, most: usize) -> bool {
         let count = self.value.as_array().map_or(0, Vec::len);
         if count > most {
-            let message = format!("Too many: {count}: must have at most {most} items");
-            self.add_text("FieldValueTooMany", message);
+            self.too_many(count, most);
         }
         count <= most
     }

@@ -3,6 +3,7 @@
 use go::json::{MAX_DEPTH, type_name};
 use kube_api::object::{self, text};
 use kube_api::resources::{EVICTIONS, Registry, Resource};
+use kube_api::validate::FieldError;
 use serde_json::{Value, json};
 
 use super::Context;
@@ -151,15 +152,25 @@ pub fn parse(context: &Context, bytes: &[u8]) -> Result<Value, Failure> {
 /// Parses and decodes a body of the resource's kind and version.
 pub fn object(context: &Context, resource: &Resource, bytes: &[u8]) -> Result<Value, Failure> {
     let wanted = &resource.kind;
-    let Document {
-        mut value,
-        mut complaints,
-    } = read(context, bytes, &|why| {
+    let unrecognized = |why| {
         let start = summary(bytes);
         Failure::bad_request(format!(
             "the object provided is unrecognized (must be of type {wanted}): {why} ({start})"
         ))
-    })?;
+    };
+    let Document {
+        mut value,
+        mut complaints,
+    } = read(context, bytes, &unrecognized)?;
+    if !resource.is_builtin() {
+        if text(&value, "kind").is_empty() {
+            let body = String::from_utf8_lossy(bytes);
+            return Err(unrecognized(format!(
+                "Object 'Kind' is missing in '{body}'"
+            )));
+        }
+        check_custom_type(resource, &value)?;
+    }
     // Old clients still send this version, which has the same fields.
     if resource.is(&EVICTIONS) && value["apiVersion"] == "policy/v1beta1" {
         value["apiVersion"] = resource.api_version().into();
@@ -172,21 +183,42 @@ pub fn object(context: &Context, resource: &Resource, bytes: &[u8]) -> Result<Va
         ))
     };
     check_kind(resource, &value).map_err(refuse)?;
-    if given != resource.api_version() {
-        return Err(Failure::bad_request(format!(
-            "the API version in the data ({given}) does not match the expected API version ({})",
-            resource.api_version()
-        )));
-    }
+    check_version(resource, &given)?;
     let unknown = decode(resource, &mut value).map_err(refuse)?;
     if !unknown.is_empty() {
         match Document::json(bytes, &unknown) {
-            Ok(in_order) => complaints = in_order.complaints,
-            Err(_) => complaints.extend(unknown.iter().map(|path| complaint("unknown", path))),
+            Ok(in_order) if resource.is_builtin() => complaints = in_order.complaints,
+            _ => complaints.extend(unknown.iter().map(|path| complaint("unknown", path))),
         }
     }
     report(context, &complaints).map_err(refuse)?;
     Ok(value)
+}
+
+fn check_version(resource: &Resource, given: &str) -> Result<(), Failure> {
+    let expected = resource.api_version();
+    if given == expected {
+        return Ok(());
+    }
+    Err(Failure::bad_request(format!(
+        "the API version in the data ({given}) does not match the expected API version ({expected})"
+    )))
+}
+
+/// A custom object must state its version and kind.
+pub fn check_custom_type(resource: &Resource, value: &Value) -> Result<(), Failure> {
+    check_version(resource, text(value, "apiVersion"))?;
+    let kind = text(value, "kind");
+    if kind == resource.kind {
+        return Ok(());
+    }
+    let error = FieldError::invalid("kind", &kind.into(), &format!("must be {}", resource.kind));
+    Err(Failure::invalid_kind(
+        &resource.group,
+        kind,
+        object::name(value),
+        &[error],
+    ))
 }
 
 /// Decodes a JSON object in place, and returns the paths of its first unknown fields.
@@ -236,7 +268,7 @@ fn type_of(resource: &Resource, value: &Value) -> (String, String) {
 /// Fails unless an object is of the resource's kind, in some version.
 pub fn check_kind(resource: &Resource, value: &Value) -> Result<(), String> {
     let (version, kind) = type_of(resource, value);
-    let own_version = version == resource.api_version() || !resource.is_builtin();
+    let own_version = version == resource.api_version();
     match Registry::builtin().by_kind(&version, &kind) {
         known if kind == resource.kind && (own_version || known.is_some()) => Ok(()),
         None => Err(not_registered(&version, &kind)),

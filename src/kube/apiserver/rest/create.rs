@@ -94,8 +94,10 @@ pub async fn create_value(
     let allocation = admission::on_create(context, resource, &mut object).await?;
     escalation::check(context, resource, None, &object).await?;
     check(context, resource, &mut object, None)?;
+    crate::definitions::allow_creation(&context.app, resource, &name)?;
     request.validate(&object).await?;
     view::put_managed_fields(&mut object, managed_fields);
+    resource.encode(&mut object);
     let created = if context.query.dry_run() {
         context
             .app

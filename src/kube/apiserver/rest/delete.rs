@@ -3,7 +3,7 @@
 use component::now;
 use kube_api::object::{self, set};
 use kube_api::resources::{self, Resource};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::options::{self, is_dry};
 use super::{Answer, Context, formatted};
@@ -91,13 +91,17 @@ pub async fn delete_one(
             return Ok((old, false));
         };
         let mut new = old.clone();
-        set_finalizers(resource, &mut new, options);
-        let held = ["metadata.finalizers", "spec.finalizers"]
-            .iter()
-            .any(|path| !object::list(&new, path).is_empty());
-        let gone = !held && seconds == 0;
+        if resource.is(&resources::CUSTOM_RESOURCE_DEFINITIONS) && !object::deleting(&old) {
+            kube_api::resources::custom::definition::terminate(
+                &mut new,
+                &kube_api::time::rfc3339(now()),
+            );
+        } else {
+            set_finalizers(resource, &mut new, options);
+        }
+        let gone = !is_held(resource, &new) && seconds == 0;
         if !gone || resource.is(&resources::PODS) {
-            mark(resource, &mut new, seconds);
+            resource.mark_deleted(&mut new, seconds, now());
         }
         if is_dry(options) {
             return Ok((new, gone));
@@ -137,37 +141,10 @@ fn grace_seconds(resource: &Resource, object: &Value, options: &Value) -> Option
     }
 }
 
-/// Marks an object as terminating. A shortened grace period counts from the first deletion.
-fn mark(resource: &Resource, object: &mut Value, seconds: i64) {
-    let previous = object::int(object, "metadata.deletionGracePeriodSeconds").unwrap_or(0);
-    let end = match kube_api::time::parse(object::text(object, "metadata.deletionTimestamp")) {
-        Some(_) if previous == 0 => return,
-        Some(end) => end.saturating_sub(previous - seconds).max(now()),
-        None => {
-            if let Some(generation) = object::int(object, "metadata.generation") {
-                set(
-                    object,
-                    "metadata.generation",
-                    generation.saturating_add(1).into(),
-                );
-            }
-            now() + seconds
-        }
-    };
-    set(
-        object,
-        "metadata.deletionTimestamp",
-        kube_api::time::rfc3339(end).into(),
-    );
-    if resource.is(&resources::NAMESPACES) {
-        set(object, "status.phase", json!("Terminating"));
-    } else {
-        set(
-            object,
-            "metadata.deletionGracePeriodSeconds",
-            seconds.into(),
-        );
-    }
+/// Whether finalizers keep an object from being removed.
+pub fn is_held(resource: &Resource, object: &Value) -> bool {
+    let has = |path| !object::list(object, path).is_empty();
+    has("metadata.finalizers") || resource.is(&resources::NAMESPACES) && has("spec.finalizers")
 }
 
 /// Checks the UID and resource version that the options expect.

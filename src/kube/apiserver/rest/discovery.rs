@@ -2,7 +2,7 @@
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use http::{HeaderMap, Response};
-use kube_api::resources::{Registry, discovery};
+use kube_api::resources::{CUSTOM_RESOURCE_DEFINITIONS, Registry, discovery};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
@@ -45,10 +45,14 @@ fn resource_list(registry: &Registry, group: &str, version: &str) -> Option<Valu
             .filter(|kind| kind.stored())
         {
             let stored = registry.iter().find(|first| first.prefix == kind.prefix)?;
-            let hash = Sha256::digest(format!(
-                "{}/{}/{}",
-                stored.group, stored.version, stored.kind
-            ));
+            let hash = Sha256::digest(match &kind.custom {
+                Some(custom) => format!("{}/{}", custom.storage_version, kind.kind),
+                // Kubernetes still stores these in a version that it no longer serves.
+                None if kind.is(&CUSTOM_RESOURCE_DEFINITIONS) => {
+                    format!("{}/v1beta1/{}", kind.group, kind.kind)
+                }
+                None => format!("{}/{}/{}", stored.group, stored.version, stored.kind),
+            });
             entry["storageVersionHash"] = STANDARD.encode(&hash[..8]).into();
         }
     }

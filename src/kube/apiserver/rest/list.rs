@@ -42,6 +42,7 @@ pub async fn get(context: &Context, resource: &Resource) -> Answer {
             .map(|found| Arc::new(found.0)),
     };
     let object = found.ok_or_else(|| Failure::not_found(resource, name))?;
+    super::view::check_scale(context, resource, &object)?;
     context.object(resource, 200, &object)
 }
 

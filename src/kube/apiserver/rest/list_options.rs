@@ -54,13 +54,12 @@ impl ListOptions {
             _ => options.list_errors(),
         };
         options::refuse("ListOptions", &errors)?;
+        let mut selectable = resource.selectable_fields.clone();
+        // Custom kinds use the message of kinds that have fields of their own.
+        selectable.extend(resource.custom.as_ref().map(|_| "metadata.name".to_owned()));
         options
             .fields
-            .check(
-                &resource.kind,
-                resource.namespaced,
-                &resource.selectable_fields,
-            )
+            .check(&resource.kind, resource.namespaced, &selectable)
             .map_err(bad)?;
         if !name.is_empty() && options.fields.wanted("metadata.name") != Some(name) {
             if !options.fields.terms.is_empty() {

@@ -89,15 +89,15 @@ fn encode(document: &Value) -> Vec<u8> {
 
 /// Clients cache a document by this. Those of built-in kinds change only with the version.
 fn hash(registry: &Registry, group: &str, version: &str) -> String {
-    if registry
-        .in_version(group, version)
+    let kinds = registry.in_version(group, version);
+    let revisions: String = kinds
         .iter()
-        .all(|kind| kind.is_builtin())
-    {
+        .filter_map(|kind| Some(kind.custom.as_ref()?.revision.as_str()))
+        .collect();
+    if revisions.is_empty() {
         return kube_api::openapi::schema_version();
     }
-    let document = kube_api::openapi::v3(registry, group, version).unwrap_or_default();
-    format!("{:X}", Sha256::digest(document.to_string()))
+    format!("{:X}", Sha256::digest(revisions))
 }
 
 const KIND: &str = "x-kubernetes-group-version-kind";

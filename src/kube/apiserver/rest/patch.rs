@@ -23,7 +23,7 @@ const GO_MAP: &str = "map[string]interface {}";
 /// PATCH of an object or one of its subresources.
 pub async fn patch(context: &Context, resource: &Resource, bytes: &[u8]) -> Answer {
     let kind = view::kind(context, resource);
-    match (context.content_type.as_str(), kind.is_builtin()) {
+    match (context.content_type.as_str(), resource.is_builtin()) {
         (JSON | MERGE | APPLY, _) | (STRATEGIC, true) => {}
         (_, true) => {
             return Err(
@@ -139,7 +139,9 @@ fn patched(
             &[FieldError::invalid("patch", &quoted.into(), &why)],
         )
     };
-    if strategic.is_none() {
+    if !kind.is_builtin() {
+        codec::check_custom_type(kind, &merged)?;
+    } else if strategic.is_none() {
         codec::check_kind(kind, &merged).map_err(invalid)?;
     }
     let mut new = merged.clone();
@@ -223,7 +225,7 @@ fn read_configuration(
         ))
     })?;
     if view::is_scale(context) {
-        return view::scaled(resource.typed(&json!({})), &value);
+        return view::scaled(resource, resource.typed(&json!({})), &value);
     }
     Ok(value)
 }

@@ -48,11 +48,19 @@ impl Context {
             item
         };
         let value = match &self.accept.shape {
-            Shape::Plain => list(
-                resource.api_version(),
-                &resource.kind,
-                shown.map(untyped).collect(),
-            ),
+            Shape::Plain => match &resource.custom {
+                None => list(
+                    resource.api_version(),
+                    &resource.kind,
+                    shown.map(untyped).collect(),
+                ),
+                Some(custom) => {
+                    let mut list = list(resource.api_version(), "", shown.collect());
+                    list["kind"] = custom.list_kind.as_str().into();
+                    kube_api::object::set_default(&mut list, "metadata.continue", "".into());
+                    list
+                }
+            },
             Shape::Metadata(_) => return Err(mismatch("", "is a list", resource, "List")),
             Shape::MetadataList(version) => {
                 let items = items.iter().map(|item| partial(version, item)).collect();

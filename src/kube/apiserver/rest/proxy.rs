@@ -170,13 +170,15 @@ async fn pass_on(
         let text = net::http::read(answer.into_body(), usize::MAX)
             .await
             .map_err(Failure::internal)?;
-        let text = String::from_utf8_lossy(&text).trim_end().to_string();
+        let raw = String::from_utf8_lossy(&text);
+        let text = raw.trim_end().to_string();
         return Err(match serde_json::from_str::<Value>(&text) {
             Ok(status) if status.get("kind").is_some() => Failure::new(
                 u16::try_from(object::int(&status, "code").unwrap_or(500)).unwrap_or(500),
                 "BadRequest",
                 object::text(&status, "message"),
             ),
+            _ if !upgrade => log_failure(&context.info.name, status.as_u16(), &raw),
             _ => Failure::new(status.as_u16(), reason(status.as_u16()), text),
         });
     }
@@ -191,6 +193,18 @@ async fn pass_on(
         response.headers_mut().insert("content-type", kind.clone());
     }
     Ok(response)
+}
+
+/// The kubelet's refusal to serve a log, as `GenericHttpResponseChecker` words it.
+fn log_failure(pod: &str, code: u16, body: &str) -> Failure {
+    let message = match code {
+        400 => return Failure::bad_request(body),
+        500 => return Failure::internal(body),
+        401 => "the server has asked for the client to provide credentials",
+        404 => "the server could not find the requested resource",
+        _ => body,
+    };
+    Failure::new(code, reason(code), format!("{message} ( pods/log {pod})"))
 }
 
 fn reason(code: u16) -> &'static str {

@@ -15,7 +15,7 @@ use super::{
     options, patch, proxy, reviews, subresources, text, update, watch,
 };
 use crate::request::{MEDIA_TYPES, Query, RequestInfo};
-use crate::status::Failure;
+use crate::status::{Failure, kind_details};
 
 /// Handles a request within its timeout.
 pub async fn route(context: &Context, request: &mut Request<Incoming>) -> Answer {
@@ -114,22 +114,41 @@ async fn plain_path(context: &Context, request: &Request<Incoming>) -> Answer {
     }
 }
 
-/// Only the served groups answer an unknown path with a `Status`.
+/// Only the built-in groups answer an unknown path with a `Status`.
 fn unknown(context: &Context) -> Answer {
     let parts: Vec<&str> = context.info.path.split('/').collect();
     match parts.as_slice() {
         ["", "api", ..] => Err(Failure::no_such_path()),
         ["", "apis", group, ..]
-            if context
-                .app
-                .kinds
-                .current()
+            if resources::Registry::builtin()
                 .iter()
                 .any(|kind| kind.group == *group) =>
         {
             Err(Failure::no_such_path())
         }
         _ => super::page_not_found(),
+    }
+}
+
+fn unsupported_verb(resource: &Resource, verb: &str) -> Failure {
+    let message = format!(
+        "{verb} is not supported on resources of kind \"{}\"",
+        resource.qualified()
+    );
+    Failure::new(405, "MethodNotAllowed", message).with_details(kind_details(
+        &resource.group,
+        &resource.plural,
+        "",
+    ))
+}
+
+/// Rewords an error of [`check_path`] for a custom kind.
+fn custom_path_error(info: &RequestInfo, resource: &Resource, failure: Failure) -> Answer {
+    match failure.code {
+        404 | 405 if resource.namespaced == info.namespace.is_empty() => super::page_not_found(),
+        404 => Err(Failure::not_found(resource, &info.name)),
+        405 => Err(unsupported_verb(resource, &info.verb)),
+        _ => Err(failure),
     }
 }
 
@@ -162,12 +181,7 @@ fn check_path(info: &RequestInfo, resource: &Resource) -> Result<(), Failure> {
     let allowed = match (subresource, info.verb.as_str()) {
         (Some(found), verb) => found.verbs.contains(&verb),
         (None, "watch") if resource.supports("list") && !resource.supports("watch") => {
-            let message = format!(
-                "watch is not supported on resources of kind \"{}\"",
-                resource.qualified()
-            );
-            return Err(Failure::new(405, "MethodNotAllowed", message)
-                .with_details(json!({"kind": resource.plural})));
+            return Err(unsupported_verb(resource, "watch"));
         }
         (None, "create" | "deletecollection") if by_name || across_namespaces => false,
         (None, "update" | "patch") if !by_name => false,
@@ -199,8 +213,19 @@ async fn dispatch(context: &Context, request: &mut Request<Incoming>) -> Answer 
     } else if resource.is(&resources::ENDPOINTS) {
         let warning = "v1 Endpoints is deprecated in v1.33+; use discovery.k8s.io/v1 EndpointSlice";
         context.notes.warn(warning.to_owned());
+    } else if let Some(warning) = resource
+        .custom
+        .as_ref()
+        .and_then(|kind| kind.deprecation.clone())
+    {
+        context.notes.warn(warning);
     }
-    check_path(info, resource)?;
+    match check_path(info, resource) {
+        Err(failure) if !resource.is_builtin() => {
+            return custom_path_error(info, resource, failure);
+        }
+        checked => checked?,
+    }
     match info.subresource.as_str() {
         "attach" | "exec" | "log" | "portforward" => {
             super::admission::connect(context, resource).await?;
@@ -216,7 +241,15 @@ async fn dispatch(context: &Context, request: &mut Request<Incoming>) -> Answer 
         _ => {
             let body = read_body(request).await?;
             options::check(context)?;
-            handler(context, resource, &body).await
+            let response = handler(context, resource, &body).await?;
+            if resource.is(&resources::CUSTOM_RESOURCE_DEFINITIONS)
+                && request.method() != Method::GET
+            {
+                // The change then applies to the very next request. Failures are retried in the background.
+                let _ = Box::pin(context.app.fresh(resource)).await;
+                let _ = Box::pin(crate::definitions::sync(&context.app)).await;
+            }
+            Ok(response)
         }
     }
 }

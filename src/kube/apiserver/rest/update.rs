@@ -64,6 +64,7 @@ pub async fn change(
         let managed_fields = view::take_managed_fields(&mut new);
         let _allocation = prepare(context, resource, &old, &mut new).await?;
         view::put_managed_fields(&mut new, managed_fields);
+        resource.encode(&mut new);
         let key = resource.key(&info.namespace, &info.name);
         // Even an unchanged object is rewritten if its encryption is stale.
         if same(&old, &new) && !app.etcd.is_stale(&key).await? {
@@ -71,7 +72,7 @@ pub async fn change(
         }
         let done = if context.query.dry_run() {
             true
-        } else if finished(&new) {
+        } else if finished(resource, &new) {
             matches!(app.etcd.delete(&key, revision).await?, Written::Done(_))
         } else {
             app.write(resource, &mut new, revision).await?
@@ -143,10 +144,9 @@ fn same(old: &Value, new: &Value) -> bool {
 }
 
 /// Whether this update completes a deletion that was waiting for finalizers.
-fn finished(new: &Value) -> bool {
+fn finished(resource: &Resource, new: &Value) -> bool {
     object::deleting(new)
-        && object::list(new, "metadata.finalizers").is_empty()
-        && object::list(new, "spec.finalizers").is_empty()
+        && !super::delete::is_held(resource, new)
         && object::int(new, "metadata.deletionGracePeriodSeconds").unwrap_or(0) == 0
 }
 
@@ -160,7 +160,7 @@ async fn prepare<'a>(
     let subresource = context.info.subresource.as_str();
     object::copy(old, new, "metadata.name");
     // What another version stored may lack defaults, which must not count as changes.
-    let old = &mut old.clone();
+    let old = &mut view::for_update(resource, old);
     view::take_managed_fields(old);
     resource.apply_defaults(old);
     resource.apply_defaults(new);

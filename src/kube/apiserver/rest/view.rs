@@ -22,21 +22,53 @@ pub fn kind<'a>(context: &Context, resource: &'a Resource) -> &'a Resource {
     if is_scale(context) { &SCALES } else { resource }
 }
 
+/// A stored object in the version that updates are validated in.
+pub fn for_update(resource: &Resource, stored: &Value) -> Value {
+    match resource.custom {
+        Some(_) => resource.to_served(stored),
+        None => stored.clone(),
+    }
+}
+
+/// Where a kind keeps its desired and its actual number of replicas.
+fn replica_paths(resource: &Resource) -> [&str; 2] {
+    match &resource.custom {
+        Some(custom) => custom.replica_paths(),
+        None => ["spec.replicas", "status.replicas"],
+    }
+}
+
+/// Fails if the request is for the scale of a custom object that has none.
+pub fn check_scale(context: &Context, resource: &Resource, stored: &Value) -> Result<(), Failure> {
+    let [path, _] = replica_paths(resource);
+    if is_scale(context) && at(&resource.to_served(stored), path).is_null() {
+        return Err(Failure::internal(format!(
+            "the spec replicas field \".{path}\" does not exist"
+        )));
+    }
+    Ok(())
+}
+
 /// A stored object as the client sees it.
 pub fn show(context: &Context, resource: &Resource, object: &Value) -> Value {
     if !is_scale(context) {
         return resource.to_served(object);
     }
+    let (object, [desired, actual]) = (&resource.to_served(object), replica_paths(resource));
     let selector = at(object, "spec.selector");
-    let selector = if selector["matchLabels"].is_object() || selector["matchExpressions"].is_array()
-    {
+    let selector = if let Some(custom) = &resource.custom {
+        object::text(object, custom.scale_path("labelSelectorPath")).to_owned()
+    } else if selector["matchLabels"].is_object() || selector["matchExpressions"].is_array() {
         selector_text(selector)
     } else {
         // A ReplicationController's selector is a plain map.
         selector_text(&json!({"matchLabels": selector}))
     };
     let mut scale = SCALES.typed(&json!({"spec": {},
-        "status": {"replicas": int(object, "status.replicas").unwrap_or(0), "selector": selector}}));
+        "status": {"replicas": int(object, actual).unwrap_or(0)}}));
+    if !selector.is_empty() {
+        scale["status"]["selector"] = selector.into();
+    }
     for field in [
         "name",
         "namespace",
@@ -44,9 +76,9 @@ pub fn show(context: &Context, resource: &Resource, object: &Value) -> Value {
         "resourceVersion",
         "creationTimestamp",
     ] {
-        scale["metadata"][field] = object["metadata"][field].clone();
+        object::copy(&object["metadata"], &mut scale["metadata"], field);
     }
-    if let Some(replicas @ 1..) = int(object, "spec.replicas") {
+    if let Some(replicas @ 1..) = int(object, desired) {
         scale["spec"]["replicas"] = replicas.into();
     }
     scale
@@ -61,7 +93,7 @@ pub fn accept(
     body: Value,
 ) -> Result<Value, Failure> {
     let mut new = if is_scale(context) {
-        scaled(old.clone(), &body)?
+        scaled(resource, for_update(resource, old), &body)?
     } else {
         resource.to_stored(body)
     };
@@ -76,14 +108,14 @@ pub fn accept(
 }
 
 /// Copies the replicas and the preconditions of a `Scale` into a workload.
-pub fn scaled(mut workload: Value, scale: &Value) -> Result<Value, Failure> {
+pub fn scaled(resource: &Resource, mut workload: Value, scale: &Value) -> Result<Value, Failure> {
     let replicas = int(scale, "spec.replicas").unwrap_or(0);
-    if replicas < 0 {
+    if replicas < 0 && resource.is_builtin() {
         let why = "must be greater than or equal to 0";
         let error = FieldError::invalid("spec.replicas", &replicas.into(), why);
         return Err(Failure::invalid(&SCALES, object::name(scale), &[error]));
     }
-    set(&mut workload, "spec.replicas", replicas.into());
+    set(&mut workload, replica_paths(resource)[0], replicas.into());
     for path in ["metadata.name", "metadata.uid", "metadata.resourceVersion"] {
         if !object::text(scale, path).is_empty() {
             set(&mut workload, path, at(scale, path).clone());

@@ -111,6 +111,9 @@ fn line(columns: &[Value], shown: &[usize], row: &Value, options: &Options, even
 
 /// A cell's text, truncated at the first line break and with control characters escaped.
 fn cell_text(value: &Value) -> String {
+    if value.is_null() {
+        return String::new();
+    }
     let text = go::fmt::verb_v(value);
     let text = match text.find(['\n', '\r', '\u{c}']) {
         Some(at) => format!("{}...", &text[..at]),

@@ -10,6 +10,7 @@ use crate::mapping::{self, Res};
 use crate::wrap::{indent, wrap};
 use go::pflag::{Flag, Kind};
 use kube_api::object::{list, text};
+use kube_api::resources::Registry;
 use serde_json::Value;
 
 #[rustfmt::skip]
@@ -86,14 +87,15 @@ async fn resolve(cx: &Cx, path: &str) -> Outcome<(Res, Vec<String>)> {
     // The longest prefix that names a resource with its group wins.
     for length in (1..=parts.len()).rev() {
         let word = parts[..length].join(".");
-        let found = match kube_api::resources::Registry::builtin().by_name(&word) {
+        let found = match Registry::builtin().by_name(&word) {
             Some(found) => Some(found.clone()),
             None if length == 1 => match mapping::by_name(cx, &word).await {
                 Ok(found) => Some(found),
                 Err(Error::Message(message)) => return Err(Error::Verbatim(message)),
                 Err(e) => return Err(e),
             },
-            None => None,
+            None if Registry::builtin().by_name(parts[0]).is_some() => None,
+            None => discovery::discover(cx).await?.by_name(&word).cloned(),
         };
         let Some(mut found) = found else { continue };
         if !version.is_empty() && found.api_version() != version {

@@ -142,7 +142,15 @@ async fn one(
         .finish();
     let client = cx.client()?;
     let after = client.patch(&path, media_type, body.to_owned());
-    let after = after.await?;
+    let after = after.await.map_err(|error| match error.reason() {
+        "UnsupportedMediaType" => {
+            let (version, kind) = (item.res.api_version(), &item.res.kind);
+            Error::Message(format!(
+                "{media_type} is not supported by {version}, Kind={kind}: {error}"
+            ))
+        }
+        _ => error,
+    })?;
     if dry_run == DryRun::None {
         record_there(cx, item).await?;
     }

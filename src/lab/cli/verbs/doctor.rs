@@ -34,7 +34,11 @@ pub fn run() -> Result<u8, Error> {
         println!("{}", Page::for_stdout().hang(&before, &rest, words));
     };
     match sandbox::preflight() {
-        Ok(()) => say(Mark::Ok, "namespaces", "you can create them"),
+        Ok(()) => {
+            say(Mark::Ok, "namespaces", "you can create them");
+            let (mark, words) = kernel_features();
+            say(mark, "kernel", &words);
+        }
         Err(error) => say(Mark::Missing, "namespaces", &error.to_string()),
     }
     if sandbox::maps_users() {
@@ -73,6 +77,25 @@ pub fn run() -> Result<u8, Error> {
         );
     }
     Ok(if all_run { status::DONE } else { status::HOST })
+}
+
+fn kernel_features() -> (Mark, String) {
+    let is_netfilter = |option: &str| option.starts_with("CONFIG_NF");
+    match &sandbox::check_kernel_features() {
+        Ok(()) => (
+            Mark::Ok,
+            "it has bridges, veth, overlayfs and nftables".into(),
+        ),
+        Err(error @ sandbox::Preflight::KernelFeatures { options })
+            if options.split(", ").all(is_netfilter) =>
+        {
+            (
+                Mark::Limited,
+                format!("labs that use Services can't run: {error}"),
+            )
+        }
+        Err(error) => (Mark::Missing, error.to_string()),
+    }
 }
 
 /// A clause about what requires users other than root, such as `, so 8 labs can't run`; empty if

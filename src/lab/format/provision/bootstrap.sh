@@ -13,7 +13,7 @@ for attempt in $(seq 1500); do
 done
 # A kubelet may not give its node a role.
 kubectl label node $CONTROL_PLANES node-role.kubernetes.io/control-plane= node.kubernetes.io/exclude-from-external-load-balancers= >/dev/null || exit
-kubectl wait --for=condition=Ready node --all --timeout=60s >/dev/null || exit
+if $HAS_NETWORK; then kubectl wait --for=condition=Ready node --all --timeout=60s >/dev/null || exit; fi
 # An API server hears of the binding by its watch, and may decide without it until then.
 for api in $APIS; do
   may() { kubectl --kubeconfig=/etc/kubernetes/admin.conf --server=https://$api:6443 auth can-i '*' '*' >/dev/null 2>&1; }

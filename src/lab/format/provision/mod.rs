@@ -1,6 +1,7 @@
 //! The files of a lab's nodes before their first boot: the layout that kubeadm 1.37 creates, and
 //! the commands that students expect in a shell.
 
+pub mod addons;
 mod etcd_node;
 mod kubeconfig;
 mod manifests;
@@ -46,16 +47,25 @@ const RUNTIME: &str = "unix:///var/run/containerd/containerd.sock";
 const MANIFESTS: &str = "/etc/kubernetes/manifests";
 
 /// The commands that kubedrill provides on every node.
-const APPLETS: [&str; 27] = [
+const APPLETS: &[&str] = &[
     "service",
     "systemctl",
     "journalctl",
     "hostnamectl",
     "timedatectl",
+    "ip",
+    "ss",
+    "nft",
     "sudo",
     "su",
     "ssh",
     "scp",
+    "dig",
+    "host",
+    "nslookup",
+    "nc",
+    "netcat",
+    "ping",
     "peer-link",
     "apt",
     "apt-cache",
@@ -82,8 +92,8 @@ const KUBERNETES_APPLETS: [&str; 6] = [
 ];
 
 /// Run on the first control plane before a lab's own setup, with NODES (how many there are),
-/// APIS (the addresses of all API servers), CONTROL_PLANES (their nodes) and UPLOADS (see
-/// [`uploads`]) in its environment.
+/// APIS (the addresses of all API servers), CONTROL_PLANES (their nodes), UPLOADS (see
+/// [`uploads`]) and HAS_NETWORK (`true` if the nodes become Ready without an add-on) in its environment.
 pub const BOOTSTRAP: &str = include_str!("bootstrap.sh");
 
 /// Run on the first external member; ends when all of them answer.
@@ -180,7 +190,7 @@ pub fn nodes(
             .extend(kubelet_files(&pki, name, *address, api, false)?);
         fabric.nodes.push(node);
     }
-    runtime::install(&mut fabric.nodes, session)?;
+    runtime::install(&mut fabric.nodes, session, cluster.network);
     let has_users = sandbox::maps_users();
     let etcd_uid = match has_users {
         true => etcd_node::free_uid(&host_file("/etc/passwd"), &host_file("/etc/group")),
@@ -214,7 +224,7 @@ fn host_file(path: &str) -> String {
 /// A machine with only the commands that every node has.
 fn plain_node(session: &Session, engine: &Engine, name: &str, address: Ipv4Addr) -> NodeSpec {
     let mut node = NodeSpec::new(name, address);
-    node.applets = APPLETS.map(str::to_owned).to_vec();
+    node.applets = APPLETS.iter().map(ToString::to_string).collect();
     node.binaries = engine
         .binaries
         .iter()

@@ -190,7 +190,6 @@ impl ClusterPki {
         };
         let kubelet_client = Subject {
             name: "kube-apiserver-kubelet-client",
-            group: "kubeadm:cluster-admins",
             ..Subject::default()
         };
         let now = self.now;

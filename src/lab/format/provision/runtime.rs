@@ -1,42 +1,32 @@
 //! The container runtime and the Pod network of Kubernetes nodes.
 
 use std::net::Ipv4Addr;
-use std::os::unix::fs::PermissionsExt as _;
-use std::path::Path;
-use std::{fs, io};
 
-use sandbox::{File, HostBind, NodeSpec, Subnet};
+use sandbox::{Directory, File, HostBind, NodeSpec, Subnet};
 
-use super::Error;
-use crate::session::Session;
+use crate::{cluster::Network, session::Session};
 
-/// The Pod CIDR that the kubelet at this address registers.
-fn pod_subnet(node: Ipv4Addr) -> Subnet {
+/// The plugins of the package `kubernetes-cni` that kubedrill has.
+const PLUGINS: &[&str] = &["host-local", "portmap", "ptp"];
+
+/// The Pod CIDR of the node with this index: what it would get if the nodes joined in order.
+fn pod_subnet(index: u8) -> Subnet {
     Subnet {
-        address: Ipv4Addr::new(10, 244, node.octets()[3], 0),
+        address: Ipv4Addr::new(10, 244, index, 0),
         prefix: 24,
     }
 }
 
-/// Creates an empty image store that nodes can read, whatever the umask.
-fn create_store(dir: &Path) -> io::Result<()> {
-    if dir.is_dir() {
-        return Ok(());
-    }
-    fs::create_dir_all(dir)?;
-    fs::set_permissions(dir, fs::Permissions::from_mode(0o755))
-}
-
-/// Gives each node containerd, the user's images, a CNI plugin and routes to the others' Pods.
-pub fn install(nodes: &mut [NodeSpec], session: &Session) -> Result<(), Error> {
+/// Gives each node containerd, the user's images, the CNI plugins and a Pod CIDR. With `ptp`, it
+/// also gets a network configuration and routes to the others' Pods.
+pub fn install(nodes: &mut [NodeSpec], session: &Session, network: Network) {
     let images = session.images_dir();
-    create_store(&images).map_err(|source| Error::Write {
-        path: images.clone(),
-        source,
-    })?;
-    let addresses: Vec<Ipv4Addr> = nodes.iter().map(|node| node.address).collect();
-    for node in nodes {
-        let Subnet { address, prefix } = pod_subnet(node.address);
+    let routes: Vec<_> = nodes
+        .iter()
+        .zip(0..)
+        .map(|(node, index)| (pod_subnet(index), node.address))
+        .collect();
+    for (node, (subnet, _)) in nodes.iter_mut().zip(&routes) {
         node.applets.push("containerd".into());
         node.units.push("containerd.service".into());
         node.files.extend([
@@ -48,19 +38,28 @@ pub fn install(nodes: &mut [NodeSpec], session: &Session) -> Result<(), Error> {
                 "/etc/containerd/config.toml",
                 include_str!("containerd.toml"),
             ),
-            File::new(
-                "/etc/cni/net.d/10-ptp.conflist",
-                include_str!("ptp.conflist").replace("@SUBNET@", &format!("{address}/{prefix}")),
-            ),
-            File::new("/opt/cni/bin/ptp", "#!/usr/local/bin/kubedrill ptp\n").mode(0o755),
+            File::new("/var/lib/kubedrill/pod-cidr", format!("{subnet}\n")),
         ]);
+        for plugin in PLUGINS {
+            let script = format!("#!/usr/local/bin/kubedrill {plugin}\n");
+            node.files
+                .push(File::new(format!("/opt/cni/bin/{plugin}"), script).mode(0o755));
+        }
+        node.directories.push(Directory {
+            path: "/etc/cni/net.d".into(),
+            mode: 0o755,
+            uid: 0,
+        });
         node.binds.push(HostBind {
             host: images.clone(),
             node: "/run/kubedrill/images".into(),
             read_only: true,
         });
-        let others = addresses.iter().filter(|other| **other != node.address);
-        node.routes = others.map(|other| (pod_subnet(*other), *other)).collect();
+        if network == Network::Ptp {
+            let config = include_str!("ptp.conflist").replace("@SUBNET@", &subnet.to_string());
+            node.files
+                .push(File::new("/etc/cni/net.d/10-ptp.conflist", config));
+            node.routes.clone_from(&routes);
+        }
     }
-    Ok(())
 }

@@ -8,7 +8,11 @@ use kube_client::{Client, Config, Error};
 use net::{Dialer, ErrorKind, tls::ClientConfig};
 use serde_json::Value;
 
-use super::{TIMEOUT, tls};
+use super::{
+    TIMEOUT,
+    exec::{self, Executed},
+    tls,
+};
 use crate::assignment::Certificates;
 
 /// What a GET found.
@@ -52,6 +56,29 @@ impl Api {
             StatusCode::NOT_FOUND => Ok(Found::Missing),
             other => Err(refusal(other, &body)),
         }
+    }
+
+    /// Gets plain text, such as a log.
+    ///
+    /// # Errors
+    /// The API does not answer, or refuses.
+    pub async fn text(&self, path: &str) -> Result<String, String> {
+        match self.ask(Method::GET, path, Bytes::new()).await? {
+            (StatusCode::OK, body) => Ok(String::from_utf8_lossy(&body).into_owned()),
+            (other, body) => Err(refusal(other, &body)),
+        }
+    }
+
+    /// Runs a command in a container. `path` is the Pod's `exec` subresource with its query.
+    ///
+    /// # Errors
+    /// The API does not answer or refuses, or the command doesn't end in time.
+    pub async fn exec(&self, path: &str) -> Result<Executed, String> {
+        let dialer = tls::dialer(&self.config, self.address, 6443);
+        let client = Client::new(Config::new(dialer, "kubedrill"));
+        tokio::time::timeout(TIMEOUT, exec::run(&client, path))
+            .await
+            .map_err(|_| format!("the command did not end within {} s", TIMEOUT.as_secs()))?
     }
 
     /// The address of the API server.

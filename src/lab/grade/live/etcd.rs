@@ -133,8 +133,22 @@ impl Etcd {
     /// # Errors
     /// The member does not answer, or has no leader.
     pub async fn get(&self, address: Ipv4Addr, key: &str) -> Result<Option<KeyValue>, String> {
+        self.get_at(address, key, 0).await
+    }
+
+    /// One key as it was at `revision`; 0 means now.
+    ///
+    /// # Errors
+    /// As for [`Self::get`], or the revision was compacted.
+    pub async fn get_at(
+        &self,
+        address: Ipv4Addr,
+        key: &str,
+        revision: i64,
+    ) -> Result<Option<KeyValue>, String> {
         let request = RangeRequest {
             key: key.as_bytes().to_vec().into(),
+            revision,
             ..RangeRequest::default()
         };
         let answer = Self::range(self.channel(address).await?, request).await?;

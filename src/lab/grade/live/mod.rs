@@ -2,6 +2,7 @@
 
 mod api;
 mod etcd;
+mod exec;
 mod hash;
 mod tls;
 

@@ -128,6 +128,9 @@ fn validate_request(table: &Table<'_>, verb: &str, resource: &str) {
     if plural == "*" || plural.is_empty() {
         return;
     }
+    if lab_format::names::is_custom(resource) && Registry::builtin().by_name(plural).is_none() {
+        return;
+    }
     let (name, group) = resource.split_once('.').unwrap_or((resource, ""));
     let kinds = Registry::builtin()
         .iter()

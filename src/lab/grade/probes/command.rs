@@ -89,7 +89,7 @@ pub fn script_of(check: &Check) -> Option<&str> {
 }
 
 /// The last non-blank line, truncated.
-fn last_line(text: &str) -> Option<String> {
+pub fn last_line(text: &str) -> Option<String> {
     let line = text.lines().rfind(|line| !line.trim().is_empty())?.trim();
     Some(line.chars().take(200).collect())
 }

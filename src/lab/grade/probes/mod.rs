@@ -5,7 +5,9 @@ pub mod answer;
 pub mod certificate;
 pub mod cold_database;
 pub mod command;
+pub mod connect;
 pub mod data_dir;
+pub mod field;
 pub mod file;
 pub mod flags;
 pub mod founders;
@@ -16,6 +18,7 @@ pub mod key;
 pub mod manifest;
 pub mod members;
 pub mod object;
+pub mod pods;
 pub mod process;
 pub mod restore_order;
 pub mod snapshot;
@@ -41,6 +44,8 @@ const PROBES: &[Kind] = &[
     Kind::of::<members::MembersProbe>(),
     Kind::of::<handover::HandoverProbe>(),
     Kind::of::<object::ObjectProbe>(),
+    Kind::of::<connect::ConnectProbe>(),
+    Kind::of::<pods::PodsProbe>(),
     Kind::of::<file::FileProbe>(),
     Kind::of::<key::KeyProbe>(),
     Kind::of::<certificate::CertificateProbe>(),

@@ -1,13 +1,15 @@
 //! The `object` probe.
 
-use kube_api::jsonpath::{JsonPath, JsonPathError, relaxed};
-use kube_api::resources::Registry;
+use std::sync::Arc;
+
+use kube_api::object::list;
+use kube_api::resources::{CUSTOM_RESOURCE_DEFINITIONS, Registry, Resource};
 use lab_format::{Cluster, Table, defaults, names::require_object};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::snapshot;
+use super::{field::Field, snapshot};
 use crate::{
     live::Found,
     node::Node,
@@ -18,7 +20,8 @@ use crate::{
 /// Checks a Kubernetes object through the API.
 #[derive(Debug, Deserialize, JsonSchema)]
 pub struct ObjectProbe {
-    /// The object, such as `deploy/web`.
+    /// The object, such as `deploy/web`. A custom kind is written as the name of its definition, as
+    /// in `gateways.gateway.networking.k8s.io/web`.
     #[serde(rename = "object")]
     reference: String,
     /// The object's namespace.
@@ -30,12 +33,12 @@ pub struct ObjectProbe {
     /// The ready and desired counts that `kubectl get` must show, such as `2/2`.
     #[serde(default)]
     ready: String,
-    /// A JSONPath, such as `.data.name`. Requires `value`.
+    #[serde(flatten)]
+    field: Field,
+    /// The object must have existed ever since the lab started, and `field` must have been right
+    /// all that time. Requires `keep_history`, and a kind that isn't encrypted in etcd.
     #[serde(default)]
-    field: String,
-    /// The exact value that `field` must have.
-    #[serde(default)]
-    value: String,
+    since_start: bool,
     /// The path of a snapshot that must contain the object with the same UID. This rejects an
     /// object that was recreated by hand.
     #[serde(default)]
@@ -52,8 +55,12 @@ impl Probe for ObjectProbe {
         let object = &self.reference;
         match (self.exists, self.ready.as_str()) {
             (false, _) => format!("{object} is gone"),
-            (true, "") if self.field.is_empty() => format!("{object} exists"),
-            (true, "") => format!("{} of {object} is {}", self.field, self.value),
+            (true, "") if self.field.path.is_empty() => format!("{object} exists"),
+            (true, "") => format!(
+                "{} of {object} is {}",
+                self.field.path,
+                self.field.expected()
+            ),
             (true, ready) => format!("{object} is ready, {ready}"),
         }
     }
@@ -65,29 +72,24 @@ impl Probe for ObjectProbe {
             cluster.require_node(table, "snapshot_node", &self.snapshot_node);
         }
         validate_ready(table, &self.reference, &self.ready);
-        validate_field(table, &self.field, &self.value);
-        let details = [&self.ready, &self.field, &self.same_as_in];
-        if !self.exists && details.iter().any(|detail| !detail.is_empty()) {
+        self.field.validate(table);
+        if self.since_start {
+            cluster.require_history(table, "since_start");
+        }
+        let details = [&self.ready, &self.field.path, &self.same_as_in];
+        if !self.exists && (self.since_start || details.iter().any(|detail| !detail.is_empty())) {
             let message = "nothing else can be checked on an object that must not exist";
             table.error("", "lab::object", message, "expected only `exists = false`");
         }
     }
 
     async fn check(&self, scene: &Scene<'_>) -> Result {
-        let place = match self.namespace.as_str() {
-            "" => self.reference.clone(),
-            namespace => format!("{} in namespace {namespace}", self.reference),
-        };
+        let place = place(&self.namespace, &self.reference);
         let (kind, name) = self
             .reference
             .split_once('/')
             .unwrap_or((&self.reference, ""));
-        let Some(resource) = Registry::builtin().by_name(kind) else {
-            return Err(Outcome::could_not_look(
-                place,
-                format!("the lab uses an unknown kind: {kind}"),
-            ));
-        };
+        let resource = find_kind(scene, kind, &place).await?;
         let path = resource.path(&self.namespace, name);
         // Pods become ready, and start anew after a restore; nothing else is waited for.
         let get = async || match scene.api.get(&path).await {
@@ -113,22 +115,38 @@ impl Probe for ObjectProbe {
             }
             Found::Object(object) => object,
         };
+        let key = resource.key(&self.namespace, name);
         if !self.same_as_in.is_empty() {
-            is_the_one_in(
-                scene,
-                self,
-                &place,
-                &resource.key(&self.namespace, name),
-                &object,
-            )?;
+            is_the_one_in(scene, self, &place, &key, &object)?;
         }
-        if !self.field.is_empty() {
-            has_value(self, &place, &object)?;
+        self.field.check(&place, &object)?;
+        if self.since_start {
+            check_since_start(scene, &self.field, &place, &key).await?;
         }
         let listed = lists_it(scene, &resource.path(&self.namespace, ""), name).await;
         let remark = cache_remark(kind, true, listed);
         Ok(Outcome::passed(format!("it exists and is correct{remark}")))
     }
+}
+
+/// A built-in kind, or a custom one by the name of its definition. A missing definition fails even
+/// a check that an object is gone, so that a misspelt kind can't pass.
+async fn find_kind(scene: &Scene<'_>, kind: &str, place: &str) -> Result<Arc<Resource>> {
+    if let Some(builtin) = Registry::builtin().by_name(kind) {
+        return Ok(Arc::clone(builtin));
+    }
+    let found = scene
+        .api
+        .get(&CUSTOM_RESOURCE_DEFINITIONS.path("", kind))
+        .await;
+    let served = match found.map_err(|reason| Outcome::could_not_look(place, reason))? {
+        Found::Object(definition) => kube_api::resources::custom::served(&definition),
+        Found::Missing => Vec::new(),
+    };
+    served.into_iter().next().map(Arc::new).ok_or_else(|| {
+        let expected = format!("an established CustomResourceDefinition {kind}");
+        Outcome::failed(place, "the cluster does not serve this kind", expected)
+    })
 }
 
 /// The kinds for which `kubectl get` shows a ready count.
@@ -142,7 +160,7 @@ const HAVE_READY: [&str; 6] = [
 ];
 
 /// Reports a malformed `ready`, or one for a kind without a ready count.
-fn validate_ready(table: &Table<'_>, reference: &str, ready: &str) {
+pub fn validate_ready(table: &Table<'_>, reference: &str, ready: &str) {
     if ready.is_empty() {
         return;
     }
@@ -157,39 +175,21 @@ fn validate_ready(table: &Table<'_>, reference: &str, ready: &str) {
         table.error("ready", "lab::object", &message, &label);
         return;
     }
-    let kind = reference
-        .split('/')
-        .next()
-        .and_then(|kind| Registry::builtin().by_name(kind));
-    if let Some(kind) = kind.filter(|one| !HAVE_READY.contains(&one.kind.as_str())) {
+    let word = reference.split('/').next().unwrap_or_default();
+    let kind = Registry::builtin()
+        .by_name(word)
+        .map(|one| one.kind.as_str());
+    let kind = kind.or(lab_format::names::is_custom(word).then_some("custom object"));
+    if let Some(kind) = kind.filter(|kind| !HAVE_READY.contains(kind)) {
         table.error(
             "ready",
             "lab::object",
-            &format!("a {} has no ready count", kind.kind),
+            &format!("a {kind} has no ready count"),
             &format!(
                 "expected no `ready`; it applies to {}",
                 HAVE_READY.join(", ")
             ),
         );
-    }
-}
-
-fn validate_field(table: &Table<'_>, field: &str, value: &str) {
-    if field.is_empty() {
-        if !value.is_empty() {
-            let label = "expected `field` too, as in field = \".data.name\"";
-            table.error("value", "lab::object", "`value` requires `field`", label);
-        }
-        return;
-    }
-    if !table.has("value") {
-        let label = "expected `value` too; use \"\" if the field must be empty";
-        table.error("field", "lab::object", "`field` requires `value`", label);
-    }
-    if let Err(reason) = relaxed(field).and_then(|template| JsonPath::parse(&template)) {
-        let message = format!("`{field}` is not a valid JSONPath: {reason}");
-        let label = "expected a path as for `kubectl get -o jsonpath`, such as .data.name";
-        table.error("field", "lab::object", &message, label);
     }
 }
 
@@ -218,33 +218,53 @@ fn cache_remark(kind: &str, exists: bool, listed: Option<bool>) -> String {
     }
 }
 
-/// The value at the probe's field must be the one that is asked for.
-fn has_value(probe: &ObjectProbe, place: &str, object: &Value) -> Result<()> {
-    let ObjectProbe { field, value, .. } = probe;
-    let found = value_at(object, field)
-        .map_err(|reason| Outcome::could_not_look(place, format!("{field}: {reason}")))?;
-    if found == *value {
-        return Ok(());
+/// Names an object in a report.
+pub fn place(namespace: &str, reference: &str) -> String {
+    let parts = reference.split_once('/');
+    let resource = parts.and_then(|(kind, _)| Registry::builtin().by_name(kind));
+    match namespace.is_empty() || resource.is_some_and(|resource| !resource.namespaced) {
+        true => reference.to_owned(),
+        false => format!("{reference} in namespace {namespace}"),
     }
-    let found = match found.as_str() {
-        "" => format!("it has no {field}"),
-        found => format!("{field} is {found}"),
-    };
-    Err(Outcome::failed(
-        place,
-        found,
-        format!("{field} to be {value}"),
-    ))
 }
 
-/// The value at `field`, as `kubectl get -o jsonpath` prints it. Empty if there is none.
-///
-/// # Errors
-/// `field` is not a valid JSONPath.
-pub fn value_at(object: &Value, field: &str) -> std::result::Result<String, JsonPathError> {
-    JsonPath::parse(&relaxed(field)?)?
-        .allow_missing_keys(true)
-        .render(object)
+/// Gets `kind/name`. Fails if it doesn't exist.
+pub async fn get(scene: &Scene<'_>, namespace: &str, reference: &str) -> Result<Value> {
+    let place = place(namespace, reference);
+    let (kind, name) = reference.split_once('/').unwrap_or((reference, ""));
+    let resource = find_kind(scene, kind, &place).await?;
+    match scene.api.get(&resource.path(namespace, name)).await {
+        Ok(Found::Object(object)) => Ok(*object),
+        Ok(Found::Missing) => Err(Outcome::failed(place, "it does not exist", "it to exist")),
+        Err(reason) => Err(Outcome::could_not_look(place, reason)),
+    }
+}
+
+/// How many versions of an object `since_start` reads before it gives up.
+const MAX_VERSIONS: usize = 2000;
+
+/// Checks every version of the object at `key`, back to the one that the lab started with.
+async fn check_since_start(scene: &Scene<'_>, field: &Field, place: &str, key: &str) -> Result<()> {
+    let blind = |reason: String| Outcome::could_not_look(place, reason);
+    let start = scene.facts.revision;
+    let mut revision = 0;
+    for _ in 0..MAX_VERSIONS {
+        let stored = scene.etcd.get_at(scene.address, key, revision).await;
+        let stored = stored.map_err(blind)?;
+        let Some(stored) = stored.filter(|stored| stored.create_revision <= start) else {
+            let found = "it was created after the lab started";
+            return Err(Outcome::failed(place, found, "the original object"));
+        };
+        let object = serde_json::from_slice(&stored.value)
+            .map_err(|_| blind(format!("{key} is not stored as JSON")))?;
+        let then = format!("{place}, earlier (etcd revision {})", stored.mod_revision);
+        field.check(&then, &object)?;
+        if field.path.is_empty() || stored.mod_revision <= start {
+            return Ok(());
+        }
+        revision = stored.mod_revision - 1;
+    }
+    Err(blind(format!("it changed more than {MAX_VERSIONS} times")))
 }
 
 /// The object must be the very one that a snapshot holds.
@@ -299,13 +319,16 @@ fn ready(object: &Value) -> String {
     let number = |pointer: &str| object.pointer(pointer).and_then(Value::as_u64);
     match object["kind"].as_str() {
         Some("Pod") => {
-            let statuses = object
-                .pointer("/status/containerStatuses")
-                .and_then(Value::as_array);
-            let statuses = statuses.map_or(&[][..], Vec::as_slice);
-            let ready = statuses.iter().filter(|one| one["ready"] == true).count();
-            let all = object.pointer("/spec/containers").and_then(Value::as_array);
-            format!("{ready}/{}", all.map_or(0, Vec::len))
+            // Sidecars count, but other init containers don't.
+            let init = list(object, "spec.initContainers").iter();
+            let sidecars = init.filter(|one| one["restartPolicy"] == "Always");
+            let all = sidecars.chain(list(object, "spec.containers"));
+            let names: Vec<_> = all.map(|one| &one["name"]).collect();
+            let ready = list(object, "status.initContainerStatuses")
+                .iter()
+                .chain(list(object, "status.containerStatuses"))
+                .filter(|one| one["ready"] == true && names.contains(&&one["name"]));
+            format!("{}/{}", ready.count(), names.len())
         }
         Some("DaemonSet") => format!(
             "{}/{}",
@@ -322,7 +345,23 @@ fn ready(object: &Value) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::cache_remark;
+    use super::{cache_remark, ready};
+
+    #[test]
+    fn the_ready_count_of_a_pod_includes_sidecars() {
+        let pod = serde_json::json!({
+            "kind": "Pod",
+            "spec": {
+                "initContainers": [{"name": "init"}, {"name": "side", "restartPolicy": "Always"}],
+                "containers": [{"name": "app"}],
+            },
+            "status": {"initContainerStatuses": [
+                {"name": "init", "ready": true},
+                {"name": "side", "ready": true},
+            ]},
+        });
+        assert_eq!(ready(&pod), "1/2");
+    }
 
     #[test]
     fn says_when_a_list_shows_another_world() {

@@ -17,7 +17,7 @@ pub fn run(args: &[String]) -> Outcome {
         .filter(|(tool, _)| !tool.starts_with('-'))
     else {
         println!(
-            "kubedrill's built-in BusyBox has httpd, nc, nslookup and wget. Other commands are the host's."
+            "kubedrill's built-in BusyBox has httpd, nc, nslookup, ping and wget. Other commands are the host's."
         );
         return Ok(0);
     };
@@ -25,6 +25,7 @@ pub fn run(args: &[String]) -> Outcome {
         "httpd" => httpd::run(args),
         "nc" => nc::run(args),
         "nslookup" => nslookup::run(args),
+        "ping" => crate::ping::run(args, true),
         "wget" => wget::run(args),
         name => {
             // A script that names us as its interpreter would come back here for ever.

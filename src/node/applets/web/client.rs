@@ -1,5 +1,6 @@
 //! One request per connection.
 
+use std::fmt;
 use std::io::{self, BufReader};
 use std::net::{SocketAddr, TcpStream};
 
@@ -35,6 +36,16 @@ impl Url {
         if self.is_tls { "https" } else { "http" }
     }
 
+    /// The port is 0 if it is invalid.
+    pub fn host_and_port(&self) -> (&str, u16) {
+        let address = self.authority.rsplit('@').next().unwrap_or_default();
+        let (host, port) = match address.rsplit_once(':').filter(|_| !address.ends_with(']')) {
+            Some((host, port)) => (host, port.parse().unwrap_or(0)),
+            None => (address, if self.is_tls { 443 } else { 80 }),
+        };
+        (host.trim_matches(['[', ']']), port)
+    }
+
     pub fn resolve(&self) -> Option<SocketAddr> {
         crate::process::resolve(&self.authority, if self.is_tls { 443 } else { 80 })
     }
@@ -45,16 +56,11 @@ impl Url {
         &self,
         tcp: TcpStream,
         line: &str,
-        mut headers: Headers,
+        headers: Headers,
         body: &[u8],
     ) -> io::Result<Response> {
-        let mut stream: Box<dyn Stream> = if self.is_tls {
-            let host = self
-                .authority
-                .split(':')
-                .next()
-                .unwrap_or_default()
-                .to_owned();
+        let stream: Box<dyn Stream> = if self.is_tls {
+            let host = self.host_and_port().0.to_owned();
             let name = host.try_into().unwrap_or(tcp.peer_addr()?.ip().into());
             let session = rustls::ClientConnection::new(tls::client(tls::Trust::Any, None), name);
             Box::new(rustls::StreamOwned::new(
@@ -64,19 +70,35 @@ impl Url {
         } else {
             Box::new(tcp)
         };
-        if headers.get("Content-Length").is_empty() && !body.is_empty() {
-            headers.add("Content-Length", &body.len().to_string());
-        }
-        headers.write(line, &mut stream)?;
-        stream.write_all(body)?;
-        let mut stream = BufReader::new(stream);
-        let line = read_line(&mut stream)?;
-        let mut words = line.splitn(3, ' ').skip(1);
-        let status = words.next().and_then(|status| status.parse().ok());
-        let mut response = Response::empty(status.ok_or(io::ErrorKind::InvalidData)?);
-        response.reason = words.next().unwrap_or_default().into();
-        response.headers = Headers::read(&mut stream)?;
-        response.body = response.headers.body(Box::new(stream), u64::MAX)?;
-        Ok(response)
+        exchange(stream, line, headers, body)
     }
+}
+
+impl fmt::Display for Url {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}://{}{}", self.scheme(), self.authority, self.target)
+    }
+}
+
+/// Sends a request whose first line is `line`, and reads the head of the response.
+pub fn exchange(
+    mut stream: Box<dyn Stream>,
+    line: &str,
+    mut headers: Headers,
+    body: &[u8],
+) -> io::Result<Response> {
+    if headers.get("Content-Length").is_empty() && !body.is_empty() {
+        headers.add("Content-Length", &body.len().to_string());
+    }
+    headers.write(line, &mut stream)?;
+    stream.write_all(body)?;
+    let mut stream = BufReader::new(stream);
+    let line = read_line(&mut stream)?;
+    let mut words = line.splitn(3, ' ').skip(1);
+    let status = words.next().and_then(|status| status.parse().ok());
+    let mut response = Response::empty(status.ok_or(io::ErrorKind::InvalidData)?);
+    response.reason = words.next().unwrap_or_default().into();
+    response.headers = Headers::read(&mut stream)?;
+    response.body = response.headers.body(Box::new(stream), u64::MAX)?;
+    Ok(response)
 }

@@ -1,4 +1,4 @@
-//! HTTP/1.1 for the web servers and wget.
+//! HTTP/1.1 for the web servers, curl and wget.
 //!
 //! `net::http` answers as Go does. These programs need their own spelling and order of headers,
 //! their own error pages for bad requests, and a thread of their own to change users in.
@@ -9,4 +9,4 @@ mod message;
 mod server;
 
 pub use message::{Headers, Request, Response, escape_path, http_date, normalize, reason};
-pub use server::{Server, Site, tls_config};
+pub use server::{Server, Site, Stream, tls_config};

@@ -20,7 +20,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(65);
 /// The first byte of a TLS connection.
 const HANDSHAKE: u8 = 0x16;
 
-pub(super) trait Stream: Read + Write {}
+pub trait Stream: Read + Write {}
 impl<T: Read + Write> Stream for T {}
 
 /// What a server serves.

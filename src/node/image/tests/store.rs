@@ -115,3 +115,20 @@ fn the_users_images_come_before_recipes() {
     assert_eq!(pulled.repo_digests, loaded.repo_digests);
     assert!(node.pull("nginx:1.27", &sources).unwrap().is_recipe);
 }
+
+#[test]
+fn an_oversized_image_is_refused_before_its_layers_are_read() {
+    for size_bytes in [9 << 30, u64::MAX] {
+        let ((_dir, store), mut sample) = (new_store(), Sample::new("a | b"));
+        let layers = vec![
+            oci::Descriptor {
+                size_bytes,
+                ..sample.0[0].0.clone()
+            };
+            2
+        ];
+        let config = sample.0[2].0.clone();
+        sample.add(oci::MANIFEST, oci::Manifest { config, layers }.to_bytes());
+        assert_fails(sample.load(&store, "web"), "larger than 16 GiB");
+    }
+}

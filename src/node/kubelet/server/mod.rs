@@ -1,18 +1,20 @@
 //! The kubelet's HTTP servers: logs and streams for the API server, and `/healthz`.
 
+mod auth;
 mod logs;
 mod streams;
 
-use std::{net::Ipv4Addr, path::Path, sync::Arc};
+use std::{net::Ipv4Addr, path::Path, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use http::{Request, Response, StatusCode};
 use kube_api::object;
 use net::http::{Body, Handler, Incoming, Server};
-use net::tls::{self, ClientAuth, Roots, ServerConfig};
-use tokio::net::TcpListener;
+use net::tls::{self, ClientAuth, ServerConfig};
+use tokio::net::{TcpListener, TcpStream};
 
 use crate::{config::Config, pods::Pods};
+use auth::Guard;
 
 /// A response with a fixed body.
 fn full(status: StatusCode, text: impl Into<Bytes>) -> Response<Body> {
@@ -23,7 +25,7 @@ fn full(status: StatusCode, text: impl Into<Bytes>) -> Response<Body> {
 
 /// Serves HTTPS on all interfaces and `/healthz` on loopback, forever. If the HTTPS port is in use
 /// or a certificate is unreadable, logs the error and retries.
-pub async fn run(config: Config, pods: Pods, runtime: cri::Client) {
+pub async fn run(config: Config, client: kube_client::Client, pods: Pods, runtime: cri::Client) {
     let node = Arc::new((pods, runtime));
     let handler: Handler = Arc::new(move |request| {
         let node = node.clone();
@@ -34,7 +36,7 @@ pub async fn run(config: Config, pods: Pods, runtime: cri::Client) {
     }
     let mut told = String::new();
     loop {
-        match serve(&config, handler.clone()).await {
+        match serve(&config, &client, handler.clone()).await {
             Ok(()) => {}
             Err(error) if error == told => {}
             Err(error) => {
@@ -42,12 +44,17 @@ pub async fn run(config: Config, pods: Pods, runtime: cri::Client) {
                 told = error;
             }
         }
-        tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+        tokio::time::sleep(Duration::from_secs(1)).await;
     }
 }
 
-async fn serve(config: &Config, handler: Handler) -> Result<(), String> {
-    let tls = tls(&config.client_ca)?;
+async fn serve(
+    config: &Config,
+    client: &kube_client::Client,
+    handler: Handler,
+) -> Result<(), String> {
+    let guard = Arc::new(Guard::new(config, client)?);
+    let tls = tls(&guard)?;
     let listener = TcpListener::bind((Ipv4Addr::UNSPECIFIED, config.port))
         .await
         .map_err(|error| {
@@ -57,17 +64,49 @@ async fn serve(config: &Config, handler: Handler) -> Result<(), String> {
                 go::errno(&error)
             )
         })?;
-    Server::default().listen(listener, Some(tls), handler).await;
-    Ok(())
+    loop {
+        match listener.accept().await {
+            Ok((stream, _)) => {
+                tokio::spawn(connection(
+                    stream,
+                    tls.clone(),
+                    guard.clone(),
+                    handler.clone(),
+                ));
+            }
+            // Usually the process is out of file descriptors until a connection closes.
+            Err(_) => tokio::time::sleep(Duration::from_millis(50)).await,
+        }
+    }
 }
 
-fn tls(client_ca: &Path) -> Result<ServerConfig, String> {
+async fn connection(stream: TcpStream, tls: ServerConfig, guard: Arc<Guard>, handler: Handler) {
+    // A failure here only costs latency.
+    let _ = stream.set_nodelay(true);
+    let Ok(accepted) = tls::accept(tls, Box::new(stream)).await else {
+        return;
+    };
+    let chain = Arc::new(accepted.certificates);
+    let guarded: Handler = Arc::new(move |request| {
+        let (guard, chain, handler) = (guard.clone(), chain.clone(), handler.clone());
+        Box::pin(async move {
+            match guard.check(&request, &chain).await {
+                Ok(()) => handler(request).await,
+                Err((status, message)) => full(status, message),
+            }
+        })
+    });
+    Server::default().serve(accepted.stream, guarded).await;
+}
+
+fn tls(guard: &Guard) -> Result<ServerConfig, String> {
     let dir = Path::new("/var/lib/kubelet/pki");
     let pair = tls::load_key_pair(&dir.join("kubelet.crt"), &dir.join("kubelet.key"))?;
-    Ok(tls::server(
-        pair,
-        ClientAuth::Require(Roots::load(client_ca)?),
-    ))
+    let clients = match guard.roots.is_empty() {
+        true => ClientAuth::None,
+        false => ClientAuth::Request(guard.roots.clone()),
+    };
+    Ok(tls::server(pair, clients))
 }
 
 async fn health(port: u16) {

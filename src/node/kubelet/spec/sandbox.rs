@@ -1,4 +1,4 @@
-//! A Pod's sandbox: its host name, resolver, ports and hosts file.
+//! A Pod's sandbox: its host name, ports and hosts file.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,12 @@ use crate::{config::Config, paths};
 const LOOPBACK_HOSTS: &str = "127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback\n\
     fe00::0\tip6-localnet\nfe00::0\tip6-mcastprefix\nfe00::1\tip6-allnodes\nfe00::2\tip6-allrouters\n";
 
-pub fn config(config: &Config, pod: &Value, attempt: u32) -> v1::PodSandboxConfig {
+pub fn config(
+    config: &Config,
+    pod: &Value,
+    attempt: u32,
+    dns: v1::DnsConfig,
+) -> v1::PodSandboxConfig {
     let map = |path| -> BTreeMap<String, String> {
         let entries = object::map(pod, path).into_iter().flatten();
         entries
@@ -40,7 +45,7 @@ pub fn config(config: &Config, pod: &Value, attempt: u32) -> v1::PodSandboxConfi
         }),
         hostname,
         log_directory: paths::log_dir(pod).display().to_string(),
-        dns_config: Some(dns(config, pod)),
+        dns_config: Some(dns),
         port_mappings: ports.map(port_mapping).collect(),
         labels,
         annotations: map("metadata.annotations"),
@@ -114,65 +119,4 @@ pub fn hosts_file(config: &Config, pod: &Value) -> String {
         );
     }
     hosts
-}
-
-fn dns(config: &Config, pod: &Value) -> v1::DnsConfig {
-    let policy = text(pod, "spec.dnsPolicy");
-    let mut dns = if policy == "None" {
-        v1::DnsConfig::default()
-    } else {
-        node_dns()
-    };
-    let uses_cluster = match policy {
-        "" | "ClusterFirst" => !object::flag(pod, "spec.hostNetwork"),
-        _ => policy == "ClusterFirstWithHostNet",
-    };
-    if uses_cluster && !config.cluster_dns.is_empty() {
-        dns.servers.clone_from(&config.cluster_dns);
-        dns.options = vec!["ndots:5".into()];
-        let domain = &config.cluster_domain;
-        if !domain.is_empty() {
-            let own = format!("{}.svc.{domain}", object::namespace(pod));
-            dns.searches
-                .splice(..0, [own, format!("svc.{domain}"), domain.clone()]);
-        }
-    }
-    let extra = &pod["spec"]["dnsConfig"];
-    for (known, field) in [
-        (&mut dns.servers, "nameservers"),
-        (&mut dns.searches, "searches"),
-    ] {
-        let mut added = strings(extra, field);
-        added.retain(|one| !known.contains(one));
-        known.extend(added);
-    }
-    dns.servers.truncate(3);
-    for option in list(extra, "options") {
-        let name = text(option, "name");
-        dns.options
-            .retain(|known| known.split(':').next() != Some(name));
-        dns.options.push(
-            option["value"]
-                .as_str()
-                .map_or(name.into(), |value| format!("{name}:{value}")),
-        );
-    }
-    dns
-}
-
-fn node_dns() -> v1::DnsConfig {
-    let mut dns = v1::DnsConfig::default();
-    for line in std::fs::read_to_string("/etc/resolv.conf")
-        .unwrap_or_default()
-        .lines()
-    {
-        let mut words = line.split_whitespace().map(str::to_owned);
-        match words.next().as_deref() {
-            Some("nameserver") => dns.servers.extend(words.next()),
-            Some("search") => dns.searches = words.collect(),
-            Some("options") => dns.options.extend(words),
-            _ => {}
-        }
-    }
-    dns
 }

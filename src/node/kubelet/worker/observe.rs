@@ -119,10 +119,14 @@ impl Worker {
     }
 
     /// Starts or ends a container's probes, and takes over their findings.
-    fn observe_probes(&mut self, index: usize) {
+    pub(super) fn observe_probes(&mut self, index: usize) {
         let container = &self.state.containers[index];
-        match container.running().filter(|_| !self.is_stopping()) {
+        match container.running() {
             None => self.slots[index].probes = None,
+            Some(_) if self.is_stopping() => self.slots[index]
+                .probes
+                .iter()
+                .for_each(Probes::keep_only_readiness),
             Some(run) if self.slots[index].probes.is_none() => {
                 let reported = container.reported(&self.status);
                 let was = |field: &str| {
@@ -182,7 +186,9 @@ impl Worker {
             if mentioned.iter().all(|run| run.status.id != container.id) {
                 runtime.call(method::REMOVE_CONTAINER, &id).await?;
                 log.remove();
-            } else if container.state() == ContainerState::ContainerRunning && log.rotate() {
+            } else if container.state() == ContainerState::ContainerRunning
+                && log.rotate(self.context.config.rotation)
+            {
                 // The next sync tries again, as long as the file is missing.
                 let _ = runtime.call(method::REOPEN_CONTAINER_LOG, &id).await;
             }

@@ -54,10 +54,37 @@ async fn signal(target: &Target, began: Instant, grace_seconds: u64) -> cri::Res
         .map(drop)
 }
 
+/// Runs all hooks at once. Sidecars get their signal after the others have exited, last first.
+async fn stop_in_order(
+    others: Vec<(Target, String)>,
+    sidecars: Vec<(Target, String)>,
+    grace_seconds: u64,
+) -> cri::Result<()> {
+    let began = Instant::now();
+    let (outcomes, _) = tokio::join!(
+        join_all(
+            others
+                .iter()
+                .map(|(target, message)| kill(target, message, grace_seconds))
+        ),
+        join_all(
+            sidecars
+                .iter()
+                .map(|(target, message)| announce(target, message, grace_seconds))
+        ),
+    );
+    for (target, _) in sidecars.iter().rev() {
+        signal(target, began, grace_seconds).await?;
+    }
+    outcomes.into_iter().collect()
+}
+
 impl Worker {
-    /// Runs all hooks at once. Sidecars get their signal after the others have exited, last first.
-    pub(super) async fn stop_containers(&self, grace_seconds: u64) -> cri::Result<()> {
-        let (began, mut sidecars, mut others) = (Instant::now(), Vec::new(), Vec::new());
+    pub(super) fn stop_containers(
+        &self,
+        grace_seconds: u64,
+    ) -> net::BoxFuture<'static, cri::Result<()>> {
+        let (mut sidecars, mut others) = (Vec::new(), Vec::new());
         for (index, container) in self.state.containers.iter().enumerate() {
             if let Some(run) = container.running() {
                 let group = if container.role == Role::Sidecar {
@@ -71,22 +98,7 @@ impl Worker {
                 ));
             }
         }
-        let (outcomes, _) = tokio::join!(
-            join_all(
-                others
-                    .iter()
-                    .map(|(target, message)| kill(target, message, grace_seconds))
-            ),
-            join_all(sidecars.iter().map(|(target, message)| announce(
-                target,
-                message,
-                grace_seconds
-            ))),
-        );
-        for (target, _) in sidecars.iter().rev() {
-            signal(target, began, grace_seconds).await?;
-        }
-        outcomes.into_iter().collect()
+        Box::pin(stop_in_order(others, sidecars, grace_seconds))
     }
 
     /// Also stops those that aren't ready, which may still hold an address.
@@ -126,8 +138,10 @@ impl Worker {
                 _ => state::grace_seconds(&self.pod),
             };
             let grace_seconds = requested.borrow_and_update().unwrap_or(own);
+            let stopping = self.stop_containers(grace_seconds);
             tokio::select! {
-                stopped = self.stop_containers(grace_seconds) => break stopped?,
+                stopped = stopping => break stopped?,
+                () = self.report_readiness() => {}
                 Ok(()) = requested.changed() => {}
             }
         }
@@ -139,6 +153,20 @@ impl Worker {
         self.state.is_terminated = !(manifest::is_static(&self.pod) && self.is_stopping());
         self.report();
         Ok(())
+    }
+
+    /// Reports what the readiness probes of a terminating Pod find. Never returns.
+    async fn report_readiness(&mut self) {
+        loop {
+            self.wake.notified().await;
+            for index in 0..self.slots.len() {
+                let was_ready = self.state.containers[index].ready;
+                self.observe_probes(index);
+                if self.state.containers[index].ready != was_ready {
+                    self.report();
+                }
+            }
+        }
     }
 
     /// Removes a terminated Pod from the runtime, and tells the sync loop.

@@ -126,10 +126,14 @@ impl Worker {
                 "Pod sandbox changed, it will be killed and re-created.",
             );
         }
+        let dns = spec::dns::config(&context.config, &self.pod, &|reason, message| {
+            self.record(None, "Warning", reason, message);
+        });
         let config = Some(spec::sandbox::config(
             &context.config,
             &self.pod,
             self.sandbox_attempt,
+            dns.map_err(failed)?,
         ));
         let created = context
             .runtime

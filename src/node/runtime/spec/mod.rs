@@ -28,10 +28,7 @@ pub fn container(runtime: &Runtime, pod: &Pod, mut config: ContainerConfig) -> R
     let linux = config.linux.take().unwrap_or_default();
     let context = linux.security_context.unwrap_or_default();
     let spec = generate(runtime, pod, &mut config, &context, &image)?;
-    let groups = spec
-        .confinement
-        .iter()
-        .flat_map(|confinement| &confinement.groups);
+    let groups = spec.confinement.groups.iter();
     let user = LinuxContainerUser {
         uid: spec.uid.into(),
         gid: spec.gid.into(),
@@ -135,11 +132,10 @@ fn generate(
         uid: user.uid,
         gid: user.gid,
         host_pid: pod.modes().pid() == NamespaceMode::Node && !own_pids,
-        host_ipc: namespaces.host_ipc,
         read_only_root: context.readonly_rootfs,
-        image: Some(root),
-        pod: Some(namespaces),
-        confinement: Some(security::confinement(context, user.groups).failed_to(&what)?),
+        image: root,
+        pod: namespaces,
+        confinement: security::confinement(context, user.groups).failed_to(&what)?,
         masked_paths: unless_privileged(&context.masked_paths),
         read_only_paths: unless_privileged(&context.readonly_paths),
         stdin: config.stdin,

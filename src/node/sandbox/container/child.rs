@@ -41,8 +41,8 @@ pub(super) fn spawn(spec: &ContainerSpec, files: &Files) -> Result<Child> {
     }
     let Some(pid) = sys::fork_into(namespaces(spec)).context("create the container")? else {
         drop((input, out, err, status));
-        let failure = match set_up(spec, files, &theirs, &their_status).and_then(|()| plan(spec)) {
-            Ok(plan) => enter::execute(&plan).1,
+        let failure = match set_up(spec, files, &theirs, &their_status) {
+            Ok(()) => enter::execute(&plan(spec)).1,
             Err(error) => error.to_string(),
         };
         let _ = their_status.write_all(failure.as_bytes());
@@ -98,11 +98,6 @@ fn namespaces(spec: &ContainerSpec) -> CloneFlags {
         CloneFlags::CLONE_NEWPID,
         !spec.host_pid && spec.pid_namespace.is_none(),
     );
-    flags.set(
-        CloneFlags::CLONE_NEWIPC,
-        !spec.host_ipc && spec.pod.is_none(),
-    );
-    flags.set(CloneFlags::CLONE_NEWUTS, spec.hostname.is_some());
     flags
 }
 
@@ -125,12 +120,7 @@ fn set_up(
     if let Some(cgroup) = &spec.cgroup {
         enter::join_cgroup(cgroup)?;
     }
-    if let Some(name) = &spec.hostname {
-        nix::unistd::sethostname(name).context("set the container's host name")?;
-    }
-    if let Some(pod) = &spec.pod {
-        pod.join()?;
-    }
+    spec.pod.join()?;
     let mounts = fs::File::open("/proc/self/ns/mnt").context("open the mount namespace")?;
     root::enter(spec, &files.root())?;
     let proc = open_path(Path::new("/proc"))?;
@@ -147,21 +137,16 @@ fn set_up(
     sys::send_fds(shim, &fds).context("report to the shim")
 }
 
-fn plan(spec: &ContainerSpec) -> Result<enter::Plan> {
-    let user = match &spec.confinement {
-        Some(confinement) => User::confined(spec.uid, spec.gid, confinement),
-        None if (spec.uid, spec.gid) == (0, 0) => User::find("root")?,
-        None => User::find(&format!("{}:{}", spec.uid, spec.gid))?,
-    };
-    Ok(enter::Plan {
+fn plan(spec: &ContainerSpec) -> enter::Plan {
+    enter::Plan {
         argv: spec.argv.clone(),
         env: spec.environment(),
         cwd: spec.cwd.clone(),
         cwd_or_root: false,
-        user,
+        user: User::confined(spec.uid, spec.gid, &spec.confinement),
         tied: true,
         program: None,
-    })
+    }
 }
 
 fn parse_failure(spec: &ContainerSpec, text: &str) -> Error {

@@ -15,7 +15,7 @@ use nix::sched::CloneFlags;
 use nix::sys::signal::Signal;
 
 use super::shim::{self, Report};
-use super::{Container, ContainerSpec, Files, control, state_dir};
+use super::{Container, ContainerSpec, Files, control};
 use crate::error::{Context as _, Error, Result};
 use crate::sys;
 
@@ -46,7 +46,11 @@ impl Launcher {
         })
     }
 
-    /// See [`Container::start`].
+    /// Starts a container, and blocks for a few milliseconds until its program has been executed.
+    ///
+    /// # Errors
+    /// [`Error::Exec`] if the program can't be executed; otherwise the setup step that failed. A
+    /// failed start leaves nothing behind except the log.
     pub fn start(&self, spec: &ContainerSpec) -> Result<Container> {
         Container::start_in(&self.dir, spec, &|files| {
             let Ok(mut shim) = control::connect(&self.dir) else {
@@ -62,7 +66,7 @@ impl Launcher {
         })
     }
 
-    /// See [`Container::open`].
+    /// Opens a container that this launcher or an earlier one started.
     pub fn open(&self, id: &str) -> Result<Container> {
         Container::open_in(&self.dir, id)
     }
@@ -84,11 +88,11 @@ impl Drop for Launcher {
 }
 
 /// Starts a shim as a new process.
-pub(super) fn launch_once(files: &Files) -> Result<()> {
+fn launch_once(files: &Files) -> Result<()> {
     let output = Command::new(crate::paths::PROGRAM)
         .arg0("kubedrill")
         .args(["sandbox-container", &files.id])
-        .args(files.dir.parent().filter(|dir| *dir != state_dir()))
+        .args(files.dir.parent())
         .stdin(Stdio::null())
         .output()
         .context("start a container's shim")?;
@@ -107,13 +111,12 @@ fn read_report(report: &[u8], stderr: &[u8]) -> Result<()> {
     }
 }
 
-/// `sandbox-container ID|--serve [DIR]`.
+/// `sandbox-container ID|--serve DIR`.
 pub(crate) fn run(args: &[OsString]) -> ExitCode {
-    let dir = args.get(2).map_or(state_dir(), Path::new);
-    let outcome = match args.get(1).and_then(|id| id.to_str()) {
-        Some("--serve") => serve(dir),
-        Some(id) => fork_once(dir, id),
-        None => Err(io::Error::other(
+    let outcome = match args {
+        [_, flag, dir] if flag == "--serve" => serve(Path::new(dir)),
+        [_, id, dir] => fork_once(Path::new(dir), &id.to_string_lossy()),
+        _ => Err(io::Error::other(
             "sandbox-container is an internal command of kubedrill",
         )),
     };

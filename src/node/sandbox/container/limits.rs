@@ -1,11 +1,10 @@
 //! Resource limits: through cgroup v2 where the node has it, otherwise by polling.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use nix::poll::PollTimeout;
-use nix::unistd::{AccessFlags, access};
 use serde::{Deserialize, Serialize};
 
 use super::usage::Members;
@@ -24,14 +23,6 @@ pub struct Limits {
     pub cpu_quota_micros: u64,
     /// Zero means 100 ms.
     pub cpu_period_micros: u64,
-}
-
-/// The node's cgroup, if this process may create children in it that have the memory controller.
-pub fn delegated_cgroup() -> Option<PathBuf> {
-    let root = Path::new("/sys/fs/cgroup");
-    let controllers = fs::read_to_string(root.join("cgroup.subtree_control")).ok()?;
-    (controllers.contains("memory") && access(root, AccessFlags::W_OK).is_ok())
-        .then(|| root.to_owned())
 }
 
 impl Limits {

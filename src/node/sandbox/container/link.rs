@@ -20,8 +20,19 @@ impl PodLink {
         address: Ipv4Addr,
         gateway: Ipv4Addr,
     ) -> Result<()> {
-        let namespace = fs::File::open(netns).context("open the Pod's network namespace")?;
         fs::write("/proc/sys/net/ipv4/ip_forward", "1").context("enable forwarding")?;
+        self.wire(netns, interface, address, gateway)
+    }
+
+    /// Like [`PodLink::create`], but leaves the node's settings alone.
+    pub(crate) fn wire(
+        &self,
+        netns: &Path,
+        interface: &str,
+        address: Ipv4Addr,
+        gateway: Ipv4Addr,
+    ) -> Result<()> {
+        let namespace = fs::File::open(netns).context("open the Pod's network namespace")?;
         let node = Netlink::open().context("open a netlink socket")?;
         node.add_routed_veth(&self.0, interface, namespace.as_fd())
             .context("create a veth pair")?;

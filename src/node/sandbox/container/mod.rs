@@ -2,8 +2,8 @@
 //! namespaces. Used from inside a node.
 //!
 //! Each container has a *shim*, a small process that records its log and exit status. As with a
-//! real runtime, the shim outlives its caller, so a restarted kubelet can find its containers with
-//! [`list`] and adopt them with [`Container::open`].
+//! real runtime, the shim outlives its caller, so a restarted runtime can adopt its containers with
+//! [`Launcher::open`].
 
 mod child;
 mod control;
@@ -38,13 +38,14 @@ use crate::process::Process;
 use crate::spec::Exec;
 use crate::sys;
 
+pub use crate::cgroup::delegated_cgroup;
 pub use crate::confine::{Confinement, Seccomp, SeccompAction, highest_id};
 pub use crate::remove::remove_tree;
 pub use control::Attachment;
 pub use launcher::Launcher;
 pub(crate) use launcher::run as run_shim;
 pub use layers::read_in_image;
-pub use limits::{Limits, delegated_cgroup};
+pub use limits::Limits;
 pub use link::PodLink;
 pub use pod::PodNamespaces;
 pub use spec::{Bind, ContainerSpec, ImageRoot, Propagation};
@@ -163,16 +164,6 @@ impl Files {
 }
 
 impl Container {
-    /// Starts a container, and blocks for a few milliseconds until its program has been executed.
-    /// Safe to call from a multithreaded process.
-    ///
-    /// # Errors
-    /// [`Error::Exec`] if the program can't be executed; otherwise the setup step that failed. A
-    /// failed start leaves nothing behind except the log.
-    pub fn start(spec: &ContainerSpec) -> Result<Container> {
-        Self::start_in(state_dir(), spec, &launcher::launch_once)
-    }
-
     fn start_in(
         dir: &Path,
         spec: &ContainerSpec,
@@ -194,11 +185,6 @@ impl Container {
                 Err(error)
             }
         }
-    }
-
-    /// Opens a container that another process on the node started.
-    pub fn open(id: &str) -> Result<Container> {
-        Self::open_in(state_dir(), id)
     }
 
     fn open_in(dir: &Path, id: &str) -> Result<Container> {
@@ -292,81 +278,48 @@ impl Container {
             .running
             .init
             .filter(|init| init.is_alive())
-            .and_then(|init| fs::read_to_string(format!("/proc/{}/status", init.pid)).ok());
+            .and_then(|init| sys::read_proc(init.pid, "status"));
         status.is_none_or(|status| is_heard(&status, signal))
     }
 
     /// A command that runs `exec` in the container, with the container's environment and user.
-    /// Streams and exit status work as for [`crate::Fabric::command`]. If `exec.tty` is set and
-    /// standard input isn't a terminal, use [`Container::exec_with_window`] to set the size.
-    pub fn exec(&self, exec: &Exec) -> Result<Command> {
-        self.exec_request(exec, None, None)
-    }
-
-    /// Like [`Container::exec`] with a terminal, and also returns a handle to resize it.
-    pub fn exec_with_window(&self, exec: &Exec) -> Result<(Command, Window)> {
-        self.exec_on_terminal(exec, None)
-    }
-
-    /// Like [`Container::exec`], but if the program can't be executed, the reason goes to `failure`
-    /// instead of standard error. There is a window if `exec.tty` is set.
-    pub fn exec_checked(&self, exec: &Exec, failure: OwnedFd) -> Result<(Command, Option<Window>)> {
+    /// Streams and exit status work as for [`crate::Fabric::command`]. If the program can't be
+    /// executed, the reason goes to `failure`. There is a window if `exec.tty` is set.
+    pub fn exec(&self, exec: &Exec, failure: OwnedFd) -> Result<(Command, Option<Window>)> {
         if !exec.tty {
-            return Ok((self.exec_request(exec, None, Some(failure))?, None));
+            return Ok((self.exec_request(exec, None, failure)?, None));
         }
-        let (command, window) = self.exec_on_terminal(exec, Some(failure))?;
-        Ok((command, Some(window)))
-    }
-
-    fn exec_on_terminal(&self, exec: &Exec, failure: Option<OwnedFd>) -> Result<(Command, Window)> {
         let (ours, theirs) = UnixStream::pair().context("create a socket")?;
         ours.set_nonblocking(true).context("create a socket")?;
-        let exec = Exec {
-            tty: true,
-            ..exec.clone()
-        };
-        let mut command = self.exec_request(&exec, Some(theirs.as_raw_fd()), failure)?;
+        let mut command = self.exec_request(exec, Some(theirs.as_raw_fd()), failure)?;
         sys::pass_to_child(&mut command, theirs.into());
-        Ok((command, Window { ours }))
+        Ok((command, Some(Window { ours })))
     }
 
-    fn exec_request(
-        &self,
-        exec: &Exec,
-        window: Option<i32>,
-        failure: Option<OwnedFd>,
-    ) -> Result<Command> {
+    fn exec_request(&self, exec: &Exec, window: Option<i32>, failure: OwnedFd) -> Result<Command> {
         let spec = self.spec()?;
         let init = self
             .running
             .init
             .filter(|init| init.is_alive())
             .ok_or_else(|| Error::Child(format!("container {} is not running", self.files.id)))?;
-        let mut exec = exec.clone();
-        if exec.user.is_none() && (spec.uid, spec.gid) != (0, 0) {
-            exec.user = Some(format!("{}:{}", spec.uid, spec.gid));
-        }
         let target = Target::Container {
             pid: init,
             env: spec.environment(),
             cwd: spec.cwd,
-            confined: spec
-                .confinement
-                .map(|confinement| (spec.uid, spec.gid, confinement)),
+            confined: (spec.uid, spec.gid, spec.confinement),
             cgroup: spec.cgroup,
-            failure: failure.as_ref().map(|fd| fd.as_raw_fd()),
+            failure: failure.as_raw_fd(),
         };
         let mut command = enter::command(
             Path::new(crate::paths::PROGRAM),
             &enter::Request {
                 target,
-                exec,
+                exec: exec.clone(),
                 window,
             },
         )?;
-        if let Some(failure) = failure {
-            sys::pass_to_child(&mut command, failure);
-        }
+        sys::pass_to_child(&mut command, failure);
         Ok(command)
     }
 
@@ -433,29 +386,9 @@ impl Window {
     }
 }
 
-/// The ids of all containers of this node, running or ended but not removed.
-pub fn list() -> Result<Vec<String>> {
-    let entries = match fs::read_dir(state_dir()) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-        entries => entries.context("list the containers")?,
-    };
-    let mut ids: Vec<String> = entries
-        .flatten()
-        .filter(|entry| entry.path().join("running.json").exists())
-        .filter_map(|entry| entry.file_name().into_string().ok())
-        .collect();
-    ids.sort();
-    Ok(ids)
-}
-
 /// The path of kubedrill on a node; `None` if this process isn't on one.
 pub fn node_program() -> Option<&'static Path> {
     Some(Path::new(crate::paths::PROGRAM)).filter(|path| path.exists())
-}
-
-/// The containers' state directory on a node. It doesn't survive a reboot.
-pub fn state_dir() -> &'static Path {
-    Path::new("/run/kubedrill/containers")
 }
 
 #[cfg(test)]
@@ -493,8 +426,8 @@ mod tests {
     #[test]
     fn ids_stay_within_their_directory() {
         for id in ["", ".", "..", "a/b", ".hidden", "a b"] {
-            assert!(Files::of(state_dir(), id).is_err(), "{id:?}");
+            assert!(Files::of(Path::new("/run"), id).is_err(), "{id:?}");
         }
-        assert!(Files::of(state_dir(), "0a-b_c.1").is_ok());
+        assert!(Files::of(Path::new("/run"), "0a-b_c.1").is_ok());
     }
 }

@@ -16,7 +16,7 @@ use crate::node::{bind, ensure_dir};
 use crate::remove::remove_tree;
 
 /// The network, UTS and IPC namespaces of a Pod, and its `/dev/shm`.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct PodNamespaces {
     /// A directory of their own, which must not survive a reboot.
     pub dir: PathBuf,

@@ -9,25 +9,9 @@ use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use nix::unistd::{chdir, pivot_root};
 
 use super::{Bind, ContainerSpec, Propagation, layers};
-use crate::error::{Context as _, Result};
+use crate::error::{Context as _, Error, Result};
 use crate::node::{self, bind, ensure_dir, ensure_target, path_of, remount_bind};
-use crate::sys;
-
-/// Files of the node's `/etc` that programs need to run at all.
-const ETC: [&str; 12] = [
-    "passwd",
-    "group",
-    "nsswitch.conf",
-    "ld.so.cache",
-    "ld.so.conf",
-    "localtime",
-    "protocols",
-    "services",
-    "hosts",
-    "resolv.conf",
-    "hostname",
-    "os-release",
-];
+use crate::{cgroup, sys};
 
 pub(super) const PLAIN: MsFlags = MsFlags::MS_NOSUID.union(MsFlags::MS_NODEV);
 
@@ -43,10 +27,7 @@ pub(super) fn enter(spec: &ContainerSpec, root: &Path) -> Result<()> {
         .collect::<Result<Vec<_>>>()?;
     set_propagation(Path::new("/"), MsFlags::MS_PRIVATE)?;
     let mut writable = vec![PathBuf::from("/")];
-    match &spec.image {
-        Some(image) => writable.extend(layers::mount(spec, image, root)?),
-        None => without_image(spec, root)?,
-    }
+    writable.extend(layers::mount(spec, &spec.image, root)?);
     // Opened now, because a volume may cover them.
     let writable = writable
         .iter()
@@ -54,16 +35,13 @@ pub(super) fn enter(spec: &ContainerSpec, root: &Path) -> Result<()> {
         .collect::<Result<Vec<_>>>()?;
     kernel_file_systems(spec, root)?;
     for (wanted, source) in spec.binds.iter().zip(&sources) {
-        bind_in(root, source, wanted)?;
+        bind_in(root, source, wanted).map_err(|error| mount_failed(wanted, error))?;
     }
     drop(sources);
     chdir(root).context("enter the container's root")?;
     pivot_root(".", ".").context("change to the container's root")?;
     umount2(".", MntFlags::MNT_DETACH).context("detach the node's file system")?;
     chdir("/").context("enter the container's root")?;
-    for file in &spec.files {
-        node::put(file)?;
-    }
     if !spec.cwd.as_os_str().is_empty() {
         fs::create_dir_all(&spec.cwd)
             .with_context(|| format!("create the working directory {}", spec.cwd.display()))?;
@@ -76,29 +54,17 @@ pub(super) fn enter(spec: &ContainerSpec, root: &Path) -> Result<()> {
     restrict_paths(spec)
 }
 
-/// A tmpfs with the node's `/usr`, read-only.
-fn without_image(spec: &ContainerSpec, root: &Path) -> Result<()> {
-    new("tmpfs", root, PLAIN, "mode=755,size=1g")?;
-    for (name, mode) in [
-        ("dev", 0o755),
-        ("etc", 0o755),
-        ("home", 0o755),
-        ("proc", 0o555),
-        ("root", 0o700),
-        ("run", 0o755),
-        ("sys", 0o555),
-        ("tmp", 0o1777),
-        ("usr", 0o755),
-        ("var", 0o755),
-        ("var/lib", 0o755),
-        ("var/log", 0o755),
-        ("var/tmp", 0o1777),
-    ] {
-        ensure_dir(&root.join(name), mode)?;
-    }
-    symlink("/run", root.join("var/run")).context("link /var/run")?;
-    usr(spec, root)?;
-    etc(root)
+/// Names the paths as runc does, instead of the descriptors that stood for them.
+fn mount_failed(wanted: &Bind, error: Error) -> Error {
+    let Error::Io { source, .. } = error else {
+        return error;
+    };
+    let reason = source.to_string().to_lowercase();
+    let reason = reason.split(" (os error").next().unwrap_or_default();
+    Error::Child(format!(
+        "error mounting {:?} to rootfs at {:?}: {reason}",
+        wanted.host_path, wanted.mount_path
+    ))
 }
 
 fn kernel_file_systems(spec: &ContainerSpec, root: &Path) -> Result<()> {
@@ -115,8 +81,16 @@ fn kernel_file_systems(spec: &ContainerSpec, root: &Path) -> Result<()> {
     }
     // A new sysfs shows the Pod's interfaces, but a host that is a container may forbid it.
     let sys = root.join("sys");
-    if spec.pod.is_none() || new("sysfs", &sys, flags | MsFlags::MS_RDONLY, "").is_err() {
+    if new("sysfs", &sys, flags | MsFlags::MS_RDONLY, "").is_err() {
         bind(Path::new("/sys"), &sys, true)?;
+    }
+    if let Some(cgroup) = &spec.cgroup {
+        let wanted = Bind {
+            mount_path: cgroup::ROOT.into(),
+            read_only: true,
+            ..Bind::default()
+        };
+        bind_in(root, &node::open_path(cgroup)?, &wanted)?;
     }
     Ok(())
 }
@@ -181,7 +155,7 @@ pub(super) fn bind_in(root: &Path, source: &OwnedFd, wanted: &Bind) -> Result<()
         sys::make_mounts_read_only(&place).with_context(what)?;
     }
     let extra = if wanted.read_only { libc::MS_RDONLY } else { 0 };
-    remount_bind(&place, extra | libc::MS_NOSUID | libc::MS_NODEV)
+    remount_bind(&place, extra | libc::MS_NOSUID)
 }
 
 /// Gives `root` the node's `/bin`, `/lib` and so on, which are usually links into `/usr`.
@@ -205,47 +179,6 @@ pub(super) fn top_level_links(root: &Path) -> Result<()> {
     Ok(())
 }
 
-/// The node's `/usr`, read-only, with the container's own `/usr/local/bin`.
-fn usr(spec: &ContainerSpec, root: &Path) -> Result<()> {
-    top_level_links(root)?;
-    let usr = root.join("usr");
-    bind(Path::new("/usr"), &usr, true)?;
-    let bin = usr.join("local/bin");
-    if !bin.is_dir() {
-        // This happens only if the student deleted it.
-        fs::create_dir_all(&bin).context("create the container's /usr/local/bin")?;
-    }
-    remount_bind(&usr, libc::MS_RDONLY)?;
-    new(
-        "tmpfs",
-        &bin,
-        MsFlags::MS_NOSUID | MsFlags::MS_NODEV,
-        "mode=755,size=1m",
-    )?;
-    for name in &spec.applets {
-        symlink(node::applet_target(name), bin.join(name))
-            .with_context(|| format!("link {name} in the container"))?;
-    }
-    remount_bind(&bin, libc::MS_RDONLY)
-}
-
-fn etc(root: &Path) -> Result<()> {
-    let node = Path::new("/etc");
-    let own = root.join("etc");
-    for name in ETC {
-        // Skip files that the node doesn't have.
-        let _ = fs::copy(node.join(name), own.join(name));
-    }
-    for name in ["alternatives", "ld.so.conf.d"] {
-        if node.join(name).is_dir() {
-            ensure_dir(&own.join(name), 0o755)?;
-            bind(&node.join(name), &own.join(name), true)?;
-            remount_bind(&own.join(name), libc::MS_RDONLY)?;
-        }
-    }
-    Ok(())
-}
-
 fn dev(spec: &ContainerSpec, root: &Path) -> Result<()> {
     let own = root.join("dev");
     new("tmpfs", &own, MsFlags::MS_NOSUID, "mode=755,size=1m")?;
@@ -262,24 +195,15 @@ fn dev(spec: &ContainerSpec, root: &Path) -> Result<()> {
     new("devpts", &pts, flags, "newinstance,ptmxmode=0666,mode=0620")?;
     let shm = own.join("shm");
     ensure_dir(&shm, 0o1777)?;
-    if spec.host_ipc {
+    if spec.pod.host_ipc {
         bind(Path::new("/dev/shm"), &shm, false)?;
-    } else if let Some(pod) = &spec.pod {
-        bind(&pod.shared_memory(), &shm, false)?;
     } else {
-        let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV;
-        new("tmpfs", &shm, flags, "mode=1777,size=64m")?;
+        bind(&spec.pod.shared_memory(), &shm, false)?;
     }
-    if spec.pod.is_some() {
-        ensure_dir(&own.join("mqueue"), 0o755)?;
-        // The kernel may have been built without message queues.
-        let _ = new(
-            "mqueue",
-            &own.join("mqueue"),
-            PLAIN | MsFlags::MS_NOEXEC,
-            "",
-        );
-    }
+    let queues = own.join("mqueue");
+    ensure_dir(&queues, 0o755)?;
+    // The kernel may have been built without message queues.
+    let _ = new("mqueue", &queues, PLAIN | MsFlags::MS_NOEXEC, "");
     for (link, target) in [
         ("ptmx", "pts/ptmx"),
         ("fd", "/proc/self/fd"),

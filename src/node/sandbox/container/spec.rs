@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 
 use super::{Confinement, Limits, PodNamespaces};
 use crate::enter::DEFAULT_PATH;
-use crate::spec::File;
 
 /// A container's program, environment and file system.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -16,39 +15,30 @@ pub struct ContainerSpec {
     pub id: String,
     /// The program, looked up in the container's PATH, and its arguments.
     pub argv: Vec<String>,
-    /// The environment. PATH, HOSTNAME and HOME are added if they are missing.
+    /// The environment. PATH is added if it is missing.
     pub env: Vec<(String, String)>,
     /// The working directory, created if necessary; empty means `/`.
     pub cwd: PathBuf,
     /// Paths on the node to mount into the container, in this order.
     pub binds: Vec<Bind>,
-    /// The applets to link in its `/usr/local/bin`. The node's replacement binaries take
-    /// precedence.
-    pub applets: Vec<String>,
-    /// Additional files, such as `/etc/hosts` or a mounted Secret.
-    pub files: Vec<File>,
     /// The file to append the log to, in CRI format. Its directory must exist. Empty means no log.
     pub log: PathBuf,
     /// The user to run as; 0 is the node's root.
     pub uid: u32,
     /// The group.
     pub gid: u32,
-    /// Its host name; the node's if `None` (as with `hostNetwork`).
-    pub hostname: Option<String>,
     /// Whether it shares the node's PID namespace (`hostPID`).
     pub host_pid: bool,
-    /// Whether it shares the node's IPC namespace (`hostIPC`).
-    pub host_ipc: bool,
     /// Whether its own root is read-only (`readOnlyRootFilesystem`).
     pub read_only_root: bool,
-    /// Its root file system. `None` means a tmpfs with the node's `/usr` and `applets`.
-    pub image: Option<ImageRoot>,
-    /// The namespaces to join. `None` means the node's network.
-    pub pod: Option<PodNamespaces>,
+    /// Its root file system.
+    pub image: ImageRoot,
+    /// The namespaces to join.
+    pub pod: PodNamespaces,
     /// The file of a PID namespace to join instead of creating one.
     pub pid_namespace: Option<PathBuf>,
-    /// `None` leaves root all capabilities, and takes the groups from `/etc/group`.
-    pub confinement: Option<Confinement>,
+    /// What its processes may do.
+    pub confinement: Confinement,
     /// Paths to hide, if they exist.
     pub masked_paths: Vec<PathBuf>,
     /// Paths to make read-only, if they exist.
@@ -67,7 +57,7 @@ pub struct ContainerSpec {
 }
 
 /// A root file system that is an overlay on an image.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct ImageRoot {
     /// The flattened image, which is never modified.
     pub tree: PathBuf,
@@ -105,22 +95,12 @@ pub struct Bind {
 }
 
 impl ContainerSpec {
-    /// The environment, with defaults for PATH, HOSTNAME and HOME.
+    /// The environment, with a default for PATH.
     pub(super) fn environment(&self) -> Vec<(String, String)> {
         let mut env = self.env.clone();
-        let mut missing = |name: &str, value: String| {
-            if !env.iter().any(|(known, _)| known == name) {
-                env.push((name.to_owned(), value));
-            }
-        };
-        missing("PATH", DEFAULT_PATH.to_owned());
-        let hostname = self.hostname.clone().or_else(|| {
-            nix::unistd::gethostname()
-                .ok()
-                .and_then(|name| name.into_string().ok())
-        });
-        missing("HOSTNAME", hostname.unwrap_or_default());
-        missing("HOME", if self.uid == 0 { "/root" } else { "/" }.to_owned());
+        if env.iter().all(|(name, _)| name != "PATH") {
+            env.push(("PATH".to_owned(), DEFAULT_PATH.to_owned()));
+        }
         env
     }
 }

@@ -49,12 +49,11 @@ pub(crate) enum Target {
         /// Its working directory.
         cwd: PathBuf,
         /// Its UID, GID and restrictions, which override the command's user.
-        confined: Option<(u32, u32, Confinement)>,
+        confined: (u32, u32, Confinement),
         /// Its cgroup's directory.
         cgroup: Option<PathBuf>,
-        /// A descriptor that gets the reason why the command couldn't be executed. By default,
-        /// standard error does.
-        failure: Option<i32>,
+        /// A descriptor that gets the reason why the command couldn't be executed.
+        failure: i32,
     },
     /// In this process's own namespaces.
     Here,
@@ -124,9 +123,9 @@ pub(crate) fn exec_request(args: &[OsString]) -> Result<u8> {
         None => None,
     };
     let failure = match request.target {
-        Target::Container {
-            failure: Some(fd), ..
-        } => Some(sys::inherited(fd).context("inherit the error pipe")?),
+        Target::Container { failure: fd, .. } => {
+            Some(sys::inherited(fd).context("inherit the error pipe")?)
+        }
         _ => None,
     };
     enter_target(&request.target)?;
@@ -139,12 +138,12 @@ fn enter_target(target: &Target) -> Result<()> {
         Target::Here => Ok(()),
         Target::Node { inside, init } => {
             let outer = namespace(*inside, "user")?;
-            let kinds = ["pid", "user", "net", "uts", "ipc", "cgroup", "mnt"];
+            let kinds = ["pid", "cgroup", "user", "net", "uts", "ipc", "mnt"];
             let fds = kinds.map(|kind| namespace(*init, kind));
             if !inside.is_alive() || !init.is_alive() {
                 return Err(gone());
             }
-            // The PID namespace belongs to the fabric's user namespace, the
+            // The PID and cgroup namespaces belong to the fabric's user namespace, the
             // others to the node's.
             enter(&outer, CloneFlags::CLONE_NEWUSER, "fabric's user")?;
             for (kind, fd) in kinds.iter().zip(fds) {
@@ -223,7 +222,7 @@ fn plan(request: &Request) -> Result<Plan> {
     }
     let user = match &request.target {
         Target::Container {
-            confined: Some((uid, gid, confinement)),
+            confined: (uid, gid, confinement),
             ..
         } => User::confined(*uid, *gid, confinement),
         _ => User::find(exec.user.as_deref().unwrap_or("root"))?,

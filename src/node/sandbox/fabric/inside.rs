@@ -24,7 +24,7 @@ use crate::init::EXIT_REBOOT;
 use crate::netlink::Netlink;
 use crate::node::{self, Plan};
 use crate::spec::{FabricSpec, NodeSpec};
-use crate::sys;
+use crate::{cgroup, sys};
 
 /// The bridge's name.
 const BRIDGE: &str = "kubedrill0";
@@ -46,13 +46,15 @@ struct Node {
 struct Inside<'a> {
     spec: &'a FabricSpec,
     ids: &'a IdMap,
+    /// Where the fabric's cgroup is mounted, if it has one of its own.
+    cgroup: Option<PathBuf>,
     link: Link,
     netlink: Netlink,
     nodes: Vec<Node>,
 }
 
 /// The process's main function. Returns when the supervisor is gone or the start fails.
-pub(super) fn run(spec: &FabricSpec, ids: &IdMap, link: Link) {
+pub(super) fn run(spec: &FabricSpec, ids: &IdMap, has_cgroup: bool, link: Link) {
     if let Err(error) = start(spec, ids, &link).and_then(|netlink| {
         let nodes = spec.nodes.iter().map(|node| Node {
             spec: node.clone(),
@@ -62,6 +64,7 @@ pub(super) fn run(spec: &FabricSpec, ids: &IdMap, link: Link) {
         let mut inside = Inside {
             spec,
             ids,
+            cgroup: has_cgroup.then(mount_cgroup).transpose()?,
             nodes: nodes.collect(),
             netlink,
             link: link.try_clone()?,
@@ -100,6 +103,7 @@ fn start(spec: &FabricSpec, ids: &IdMap, link: &Link) -> Result<Netlink> {
             reason: error.to_string(),
         })
     })?;
+    cgroup::forbid_namespaces()?;
     stage(opened, ids)?;
     let netlink = Netlink::open().context("open a netlink socket in the fabric")?;
     let what = "create the fabric's bridge";
@@ -109,10 +113,20 @@ fn start(spec: &FabricSpec, ids: &IdMap, link: &Link) -> Result<Netlink> {
         .add_address(BRIDGE, spec.subnet.gateway(), spec.subnet.prefix)
         .context(what)?;
     netlink.up(BRIDGE).context(what)?;
+    for node in &spec.nodes {
+        for (subnet, gateway) in node
+            .routes
+            .iter()
+            .filter(|(_, gateway)| *gateway == node.address)
+        {
+            crate::replace_route(*subnet, *gateway).context("add a route in the fabric")?;
+        }
+    }
     // With forwarding on and no route out, connections to the internet fail at once instead of
     // timing out.
     let _ = fs::write("/proc/sys/net/ipv4/ip_forward", "1");
     crate::netlink::limit_orphaned_connections();
+    super::name_server::start(spec).context("start the name server")?;
     Ok(netlink)
 }
 
@@ -146,6 +160,13 @@ fn open_all(spec: &FabricSpec) -> Result<Vec<Opened>> {
         }
     }
     Ok(opened)
+}
+
+fn mount_cgroup() -> Result<PathBuf> {
+    let (dir, kind) = (Path::new(STAGE).join("cgroup"), Some("cgroup2"));
+    node::ensure_dir(&dir, 0o755)?;
+    mount(kind, &dir, kind, MsFlags::empty(), None::<&str>).context("mount the fabric's cgroup")?;
+    Ok(dir)
 }
 
 /// Mounts the host paths that nodes need into the staging directory.
@@ -221,8 +242,12 @@ impl Inside<'_> {
         let namespaces = CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWPID;
         let Some(pid) = sys::fork_into(namespaces).context("create a node's namespaces")? else {
             drop(ours);
+            let Node { spec, boots, .. } = &self.nodes[index];
+            // A new one for each boot, because the node may have frozen or limited the last.
+            let cgroup = format!("{}-{boots}", spec.name);
             let plan = Plan {
-                node: &self.nodes[index].spec,
+                node: spec,
+                cgroup: self.cgroup.as_ref().map(|parent| parent.join(cgroup)),
                 nodes: &self.spec.nodes,
                 subnet: self.spec.subnet,
                 stage: Path::new(STAGE),

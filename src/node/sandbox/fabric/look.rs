@@ -80,8 +80,7 @@ fn has_open(pid: i32, file: (u64, u64)) -> bool {
 /// `None` if the process has exited in the meantime.
 fn describe(pid: i32) -> Option<Holder> {
     let dir = Path::new("/proc").join(pid.to_string());
-    let uid = fs::read_to_string(dir.join("status"))
-        .ok()?
+    let uid = crate::sys::read_proc(pid, "status")?
         .lines()
         .find_map(|line| line.strip_prefix("Uid:"))?
         .split_whitespace()

@@ -3,6 +3,8 @@
 mod inside;
 mod link;
 mod look;
+mod name_server;
+mod network;
 mod preflight;
 mod processes;
 mod state;
@@ -24,10 +26,11 @@ use crate::error::{Context as _, Error, Preflight, Result};
 use crate::ids::IdMap;
 use crate::process::Process;
 use crate::spec::{Exec, FabricSpec, File};
-use crate::sys;
+use crate::{cgroup, sys};
 
 pub use look::Holder;
-pub(crate) use preflight::trial;
+pub use network::NetworkView;
+pub(crate) use preflight::{mount_trial_file_systems, trial};
 pub use processes::NodeProcess;
 use state::{NodeEntry, State};
 pub(crate) use supervisor::run as run_supervisor;
@@ -82,8 +85,8 @@ impl Fabric {
             .arg("sandbox-fabric")
             .arg(&spec.session_dir)
             .env_clear()
-            // Needed to find newuidmap.
-            .envs(std::env::var_os("PATH").map(|path| ("PATH", path)))
+            // PATH is needed to find newuidmap and busctl.
+            .envs(std::env::vars_os().filter(|(name, _)| name == "PATH" || name == cgroup::SWITCH))
             .current_dir("/")
             .stdin(Stdio::from(OwnedFd::from(theirs)))
             .stdout(Stdio::null())

@@ -118,10 +118,11 @@ fn try_all() -> Result<(), (String, String)> {
         | CloneFlags::CLONE_NEWNET
         | CloneFlags::CLONE_NEWUTS
         | CloneFlags::CLONE_NEWIPC;
-    in_user_namespace(namespaces, inside)
+    in_user_namespace(namespaces, mount_trial_file_systems)
 }
 
-fn inside() -> Result<(), (&'static str, String)> {
+/// Becomes root of a new user namespace, and mounts `/tmp` and `/proc` there.
+pub(crate) fn mount_trial_file_systems() -> Result<(), (&'static str, String)> {
     let flags = MsFlags::MS_REC | MsFlags::MS_PRIVATE;
     mount(None::<&str>, "/", None::<&str>, flags, None::<&str>)
         .map_err(|error| ("make mounts private", error.to_string()))?;

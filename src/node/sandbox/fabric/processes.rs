@@ -33,7 +33,7 @@ const TICKS_PER_SECOND: u64 = 100;
 
 /// The parent's PID and the start time in ticks since boot; `None` if the process has exited.
 fn stat(pid: i32) -> Option<(i32, u64)> {
-    let text = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
+    let text = crate::sys::read_proc(pid, "stat")?;
     parse_stat(&text)
 }
 

@@ -26,7 +26,7 @@ use crate::error::{Context as _, Error, Result};
 use crate::ids::IdMap;
 use crate::process::Process;
 use crate::spec::FabricSpec;
-use crate::sys;
+use crate::{cgroup, sys};
 
 /// A request to the supervisor: one line of JSON per connection.
 #[derive(Debug, Serialize, Deserialize)]
@@ -154,13 +154,15 @@ fn start(lifeline: &UnixStream) -> Result<(Supervisor, Flock<fs::File>)> {
 
 /// Forks the fabric's PID 1 and writes its user map.
 fn launch(spec: &FabricSpec, ids: &IdMap) -> Result<(Pid, Process, Link)> {
+    let scope = cgroup::enter_scope();
     let (ours, theirs) = Link::pair().context("create a connection")?;
     let namespaces = CloneFlags::CLONE_NEWUSER
         | CloneFlags::CLONE_NEWNS
         | CloneFlags::CLONE_NEWPID
         | CloneFlags::CLONE_NEWNET
         | CloneFlags::CLONE_NEWUTS
-        | CloneFlags::CLONE_NEWIPC;
+        | CloneFlags::CLONE_NEWIPC
+        | CloneFlags::CLONE_NEWCGROUP;
     let forked =
         sys::fork_into(namespaces).map_err(|error| super::preflight::explain("user", &error))?;
     let Some(pid) = forked else {
@@ -169,7 +171,7 @@ fn launch(spec: &FabricSpec, ids: &IdMap) -> Result<(Pid, Process, Link)> {
         if let Ok(null) = fs::File::open("/dev/null") {
             let _ = nix::unistd::dup2_stdin(&null);
         }
-        super::inside::run(spec, ids, theirs);
+        super::inside::run(spec, ids, scope.is_some(), theirs);
         std::process::exit(1);
     };
     drop(theirs);
@@ -185,6 +187,9 @@ fn launch(spec: &FabricSpec, ids: &IdMap) -> Result<(Pid, Process, Link)> {
         _ => Err(Error::Child("the fabric exited during startup".to_owned())),
     };
     mapped.map_err(give_up)?;
+    if let Some(scope) = scope {
+        cgroup::hand_over(&scope, pid, ids.root()).map_err(give_up)?;
+    }
     ours.send(&Order::Go, None)
         .context("release the fabric")
         .map_err(give_up)?;

@@ -451,7 +451,7 @@ pub(super) fn members(leaders: &[i32]) -> Vec<i32> {
         .flatten()
         .filter_map(|entry| entry.file_name().to_str()?.parse::<i32>().ok())
         .filter(|pid| {
-            let Ok(stat) = fs::read_to_string(format!("/proc/{pid}/stat")) else {
+            let Some(stat) = sys::read_proc(pid, "stat") else {
                 return false;
             };
             let Some(at) = stat.rfind(')') else {

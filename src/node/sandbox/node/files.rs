@@ -77,12 +77,12 @@ pub(super) fn write_all(plan: &Plan<'_>, first_boot: bool) -> Result<()> {
         put(&File::new("/etc/hosts", etc::hosts(node, plan.nodes)))?;
         put(&File::new(
             "/etc/resolv.conf",
-            "# No name server: the lab has no internet access.\n",
+            format!("nameserver {}\n", plan.subnet.gateway()),
         ))?;
         put(&File::new("/etc/fstab", ""))?;
         put(&File::new(
             "/etc/nsswitch.conf",
-            "passwd: files\ngroup: files\nhosts: files\n",
+            "passwd: files\ngroup: files\nhosts: files dns\n",
         ))?;
         put(&File::new("/etc/machine-id", format!("{}\n", machine_id()?)).mode(0o444))?;
         put(&File::new("/root/.bashrc", BASHRC))?;
@@ -161,7 +161,7 @@ fn lacking() -> Vec<String> {
 }
 
 /// The binary that provides an applet on a node.
-pub(crate) fn applet_target(name: &str) -> PathBuf {
+fn applet_target(name: &str) -> PathBuf {
     let foreign = Path::new(LIBRARY).join("bin").join(name);
     if foreign.exists() {
         foreign
@@ -171,7 +171,7 @@ pub(crate) fn applet_target(name: &str) -> PathBuf {
 }
 
 /// Atomically creates or replaces a file under this process's root.
-pub(crate) fn put(file: &File) -> Result<()> {
+pub(super) fn put(file: &File) -> Result<()> {
     let what = || format!("write {}", file.path.display());
     if !file.path.is_absolute() {
         return Err(Error::Spec(format!(

@@ -20,9 +20,8 @@ use crate::init::READY_FD;
 use crate::netlink::Netlink;
 use crate::paths::{LIBRARY, PROGRAM};
 use crate::spec::{NodeSpec, Subnet};
-use crate::sys;
+use crate::{cgroup, sys};
 
-pub(crate) use files::{applet_target, put};
 pub(crate) use mounts::{
     bind, ensure_dir, ensure_target, open_path, overlay_with, path_of, remount_bind,
 };
@@ -35,6 +34,8 @@ pub(crate) struct Plan<'a> {
     pub(crate) subnet: Subnet,
     /// The staging directory, with what nodes need from the host.
     pub(crate) stage: &'a Path,
+    /// The cgroup to create for it, if the host delegates any.
+    pub(crate) cgroup: Option<PathBuf>,
     /// Whether users other than root are mapped.
     pub(crate) has_users: bool,
     /// The process limit across all users of all nodes.
@@ -63,10 +64,25 @@ struct HostSide {
 /// It sends one byte on `channel` when its user namespace needs a map, and receives one when the
 /// map and the network interface are ready.
 pub(crate) fn become_node(plan: &Plan<'_>, channel: &OwnedFd) -> Error {
-    match build(plan).and_then(|()| enter_own_namespaces(plan, channel)) {
+    match set_up(plan, channel) {
         Ok(()) => exec_init(channel),
         Err(error) => error,
     }
+}
+
+fn set_up(plan: &Plan<'_>, channel: &OwnedFd) -> Result<()> {
+    let cgroup = plan
+        .cgroup
+        .as_deref()
+        .map(cgroup::create_for_node)
+        .transpose()?;
+    build(plan)?;
+    enter_own_namespaces(plan, channel)?;
+    // Without a `/sys`, containers do without cgroups.
+    if let (Some(cgroup), Ok(target)) = (cgroup, open_path(Path::new(cgroup::ROOT))) {
+        sys::attach_mounts(&cgroup, &target).context("mount the node's cgroup")?;
+    }
+    Ok(())
 }
 
 fn build(plan: &Plan<'_>) -> Result<()> {
@@ -161,8 +177,7 @@ fn enter_own_namespaces(plan: &Plan<'_>, channel: &OwnedFd) -> Result<()> {
             | CloneFlags::CLONE_NEWNS
             | CloneFlags::CLONE_NEWNET
             | CloneFlags::CLONE_NEWUTS
-            | CloneFlags::CLONE_NEWIPC
-            | CloneFlags::CLONE_NEWCGROUP,
+            | CloneFlags::CLONE_NEWIPC,
     )
     .context("create the node's namespaces")?;
     sys::set_dumpable(true).context("set the dumpable flag")?;
@@ -181,15 +196,19 @@ fn enter_own_namespaces(plan: &Plan<'_>, channel: &OwnedFd) -> Result<()> {
     netlink
         .add_default_route("eth0", plan.subnet.gateway())
         .context("give the node its default route")?;
-    for (subnet, gateway) in &plan.node.routes {
+    let routes = plan.node.routes.iter();
+    for (subnet, gateway) in routes.filter(|(_, gateway)| *gateway != plan.node.address) {
         netlink
             .add_route("eth0", subnet.host(0), subnet.prefix, Some(*gateway))
             .context("add a route on the node")?;
     }
     // Mount over the sysfs that shows the fabric's interfaces. On failure, that one stays.
     let _ = mounts::mount_sys();
+    // kubeadm requires it, and a node without Pods still forwards NodePorts.
+    let _ = fs::write("/proc/sys/net/ipv4/ip_forward", "1");
     // Lets `ping` work for every user; an older kernel may refuse it.
-    let _ = fs::write("/proc/sys/net/ipv4/ping_group_range", "0 0");
+    let groups = if plan.has_users { "0 65534" } else { "0 0" };
+    let _ = fs::write("/proc/sys/net/ipv4/ping_group_range", groups);
     crate::netlink::limit_orphaned_connections();
     Ok(())
 }

@@ -127,6 +127,16 @@ pub(crate) fn remount_bind(target: &Path, extra: u64) -> Result<()> {
     mount(None::<&str>, target, None::<&str>, flags, None::<&str>).with_context(what)
 }
 
+/// Makes a recursive bind mount from the host read-only, including the mounts below it if the kernel
+/// can.
+fn protect(target: &Path) -> Result<()> {
+    remount_bind(target, libc::MS_RDONLY | libc::MS_NOSUID)?;
+    match sys::make_mounts_read_only(target) {
+        Err(error) if error.raw_os_error() == Some(libc::ENOSYS) => Ok(()),
+        outcome => outcome.with_context(|| format!("make {} read-only", target.display())),
+    }
+}
+
 /// Mounts a new file system of type `kind`.
 fn mount_new(kind: &str, target: &str, flags: MsFlags, data: &str) -> Result<()> {
     let data = (!data.is_empty()).then_some(data);
@@ -151,7 +161,7 @@ pub(super) fn mount_all(host: &HostSide, plan: &Plan<'_>) -> Result<()> {
         let path = Path::new("/").join(name);
         ensure_dir(&path, 0o755)?;
         bind(&path_of(fd), &path, true)?;
-        remount_bind(&path, libc::MS_RDONLY | libc::MS_NOSUID)?;
+        protect(&path)?;
     }
     mount_usr(host)?;
     share_etc(host)?;
@@ -172,8 +182,10 @@ pub(super) fn mount_all(host: &HostSide, plan: &Plan<'_>) -> Result<()> {
         bind(&path_of(fd), &path_of(&target), true)?;
         // The descriptor refers to the directory under the mount, so remount by path.
         let target = fs::read_link(path_of(&target)).context("find a bound directory")?;
-        let extra = if wanted.read_only { libc::MS_RDONLY } else { 0 };
-        remount_bind(&target, extra | libc::MS_NOSUID | libc::MS_NODEV)?;
+        remount_bind(&target, libc::MS_NOSUID | libc::MS_NODEV)?;
+        if wanted.read_only {
+            protect(&target)?;
+        }
     }
     Ok(())
 }
@@ -223,7 +235,7 @@ fn mount_usr(host: &HostSide) -> Result<()> {
         return Ok(());
     }
     bind(&path_of(&host.usr), usr, true)?;
-    remount_bind(usr, libc::MS_RDONLY | libc::MS_NOSUID)?;
+    protect(usr)?;
     bind(&layers.join("upper/local"), Path::new("/usr/local"), false)
 }
 
@@ -243,7 +255,7 @@ fn share_etc(host: &HostSide) -> Result<()> {
         }
         if overlay(&lower, &layers, &target).is_err() {
             bind(&lower, &target, true)?;
-            remount_bind(&target, libc::MS_RDONLY | libc::MS_NOSUID)?;
+            protect(&target)?;
         }
     }
     Ok(())

@@ -54,11 +54,12 @@ impl Process {
     }
 
     fn read(dir: &Path) -> Option<Self> {
-        let mut process = parse_stat(&fs::read_to_string(dir.join("stat")).ok()?)?;
+        let pid = dir.file_name()?.to_str()?;
+        let mut process = parse_stat(&crate::sys::read_proc(pid, "stat")?)?;
         // The directory belongs to the effective user, or to root if the process isn't dumpable.
         process.uid = fs::metadata(dir).ok()?.uid();
         // The RSS in `stat` is only approximate.
-        let status = fs::read_to_string(dir.join("status")).unwrap_or_default();
+        let status = crate::sys::read_proc(pid, "status").unwrap_or_default();
         let resident = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
         let resident = resident.and_then(|text| text.split_whitespace().next()?.parse().ok());
         process.resident_kib = resident.unwrap_or(0);

@@ -116,3 +116,11 @@ status:
   allocatable: {cpu: 3800m, memory: 7Gi, pods: "110", ephemeral-storage: "96636764160", hugepages-2Mi: 64Mi, example.com/gpu: "2"}
   conditions: [{type: Ready, status: "True", reason: KubeletReady, message: kubelet is posting ready status, lastHeartbeatTime: "2024-01-02T03:04:05Z", lastTransitionTime: "2024-01-02T03:04:05Z"}]
   nodeInfo: {machineID: m, systemUUID: u, bootID: b, kernelVersion: 6.1.0, osImage: Debian, containerRuntimeVersion: "containerd://2.0", kubeletVersion: v1.32.0, kubeProxyVersion: "", operatingSystem: linux, architecture: amd64}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: cats.example.com}
+status:
+  conditions:
+  - {type: NamesAccepted, lastTransitionTime: "2020-01-01T00:00:00Z"}
+  - {type: Established, lastTransitionTime: "2020-01-01T00:00:00Z"}

@@ -7,6 +7,8 @@ use std::collections::BTreeSet;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Truth {
     Text(String),
+    /// Text that the lab chose, in upper or lower case.
+    Fixed(String),
     Number(i64),
     /// A path, with or without a trailing slash.
     Path(String),
@@ -26,6 +28,8 @@ pub enum Truth {
     Sizes(Vec<i64>),
     /// Exactly these lines, in any order.
     Lines(Vec<String>),
+    /// Exactly these lines, in any order. Each may have a prefix, such as a timestamp.
+    Log(Vec<String>),
     Deployment {
         is_pod: bool,
     },
@@ -125,6 +129,8 @@ impl Truth {
     pub fn asked(&self) -> String {
         match self {
             Self::Text(_) => "the current value".into(),
+            Self::Fixed(_) => "a different answer".into(),
+            Self::Log(_) => "the log lines that the task asks for, and no others".into(),
             Self::Number(_) => "the current number".into(),
             Self::Path(_) => "the path that the running etcd uses".into(),
             Self::Version(_) => "the version of the running etcd".into(),
@@ -150,6 +156,8 @@ impl Truth {
 pub fn objection(truth: &Truth, answer: &str) -> Option<String> {
     let right = match truth {
         Truth::Text(text) => unquoted(answer) == *text,
+        Truth::Fixed(text) => unquoted(answer).eq_ignore_ascii_case(text),
+        Truth::Log(all) => return log_objection(all, answer),
         Truth::Number(number) => unquoted(answer).parse() == Ok(*number),
         Truth::Path(path) => unquoted(answer).trim_end_matches('/') == path.trim_end_matches('/'),
         Truth::Version(version) => {
@@ -249,6 +257,21 @@ fn lines_objection(all: &[String], answer: &str) -> Option<String> {
     Some(format!("`{extra}` is not one of the keys"))
 }
 
+fn log_objection(all: &[String], answer: &str) -> Option<String> {
+    let given = || {
+        answer
+            .lines()
+            .map(str::trim)
+            .filter(|line| !line.is_empty())
+    };
+    if let Some(extra) = given().find(|line| !all.iter().any(|wanted| line.ends_with(wanted))) {
+        return Some(format!("{}, which doesn't belong there", shown(extra)));
+    }
+    let is_given = |wanted: &&String| given().any(|line| line.ends_with(*wanted));
+    let count = all.iter().filter(is_given).count();
+    (count < all.len()).then(|| format!("{count} of {} lines", all.len()))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -289,6 +312,11 @@ mod tests {
             (Truth::Version("3.5.16".into()), "3.5", false),
             (Truth::Path("/var/lib/etcd".into()), "/var/lib/etcd/", true),
             (Truth::Path("/var/lib/etcd".into()), "/var/lib", false),
+            (Truth::Fixed("image".into()), "Image\n", true),
+            (Truth::Fixed("image".into()), "image probe", false),
+            (Truth::Log(text(&["a", "b"])), "[pod/x/y] b\n\na\n", true),
+            (Truth::Log(text(&["a", "b"])), "a\na", false),
+            (Truth::Log(text(&["a", "b"])), "a\nb\nc", false),
             (Truth::Number(7), " 7 ", true),
             (Truth::Number(7), "seven", false),
             (

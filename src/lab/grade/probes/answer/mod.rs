@@ -7,9 +7,8 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use wire::etcdserverpb::Member;
 
-use super::{flags, manifest, members, object::value_at, process, snapshot};
+use super::{field::value_at, flags, manifest, members, object, pods, process, snapshot};
 use crate::{
-    live::Found,
     probe::{Probe, Result, Scene},
     verdict::Outcome,
 };
@@ -36,9 +35,15 @@ pub struct AnswerProbe {
     /// For the fact `object`: a path such as `spec.clusterIP`.
     #[serde(default)]
     field: String,
-    /// For the fact `object`: the object's namespace.
+    /// For the facts about an object: its namespace.
     #[serde(default = "defaults::namespace")]
     namespace: String,
+    /// For the facts about logs: the container. Defaults to the first.
+    #[serde(default)]
+    container: String,
+    /// For the facts about logs: only lines with this text count. By default all do.
+    #[serde(default)]
+    containing: String,
 }
 
 /// Something about the live cluster that a student can be asked for.
@@ -89,6 +94,12 @@ enum Fact {
     Object,
     /// The output of `snapshot status` for the snapshot `of`.
     SnapshotStatus,
+    /// The log lines of the Pod or workload `of`, in any order and with any prefix.
+    Log,
+    /// The same for the container's previous run.
+    PreviousLog,
+    /// The text `of` itself, such as a variable that the student has to discover.
+    Text,
 }
 
 impl Probe for AnswerProbe {
@@ -116,7 +127,17 @@ impl Probe for AnswerProbe {
                 | Fact::KeyValue
                 | Fact::Object
                 | Fact::SnapshotStatus
+                | Fact::Log
+                | Fact::PreviousLog
+                | Fact::Text
         );
+        let is_log = matches!(self.fact, Fact::Log | Fact::PreviousLog);
+        if !is_log && (table.has("container") || table.has("containing")) {
+            error(
+                "this fact is not about a log",
+                "expected neither `container` nor `containing`",
+            );
+        }
         match (needs_of, self.of.is_empty()) {
             (true, true) => error(
                 "this fact requires a key, prefix, snapshot or object",
@@ -124,6 +145,7 @@ impl Probe for AnswerProbe {
             ),
             (false, false) => error("this fact is about the whole cluster", "expected no `of`"),
             _ if self.fact == Fact::Object => require_object(table, "of", &self.of),
+            _ if is_log => pods::require_workload(table, "of", &self.of),
             _ => {}
         }
         if (self.fact == Fact::Object) == self.field.is_empty() {
@@ -175,6 +197,8 @@ async fn truth(scene: &Scene<'_>, probe: &AnswerProbe) -> Result<Truth> {
         | Fact::KeyVersion
         | Fact::KeyValue => of_keys(scene, probe).await,
         Fact::Object => of_object(scene, probe).await,
+        Fact::Log | Fact::PreviousLog => of_log(scene, probe).await,
+        Fact::Text => Ok(Truth::Fixed(probe.of.clone())),
         Fact::SnapshotStatus => {
             let (hash, revision) = snapshot::status(&scene.node, &probe.of)?;
             Ok(Truth::Status { hash, revision })
@@ -243,18 +267,7 @@ async fn of_keys(scene: &Scene<'_>, probe: &AnswerProbe) -> Result<Truth> {
 
 async fn of_object(scene: &Scene<'_>, probe: &AnswerProbe) -> Result<Truth> {
     let place = probe.of.clone();
-    let (kind, name) = probe.of.split_once('/').unwrap_or((&probe.of, ""));
-    let Some(resource) = kube_api::resources::Registry::builtin().by_name(kind) else {
-        let reason = format!("the lab uses an unknown kind: {kind}");
-        return Err(Outcome::could_not_look(place, reason));
-    };
-    let found = scene.api.get(&resource.path(&probe.namespace, name)).await;
-    let object = match found.map_err(|reason| Outcome::could_not_look(&place, reason))? {
-        Found::Object(object) => object,
-        Found::Missing => {
-            return Err(Outcome::failed(place, "it does not exist", "it to exist"));
-        }
-    };
+    let object = object::get(scene, &probe.namespace, &probe.of).await?;
     match value_at(&object, &probe.field) {
         Ok(value) if !value.is_empty() => Ok(Truth::Text(value)),
         Ok(_) => Err(Outcome::could_not_look(
@@ -262,6 +275,28 @@ async fn of_object(scene: &Scene<'_>, probe: &AnswerProbe) -> Result<Truth> {
             format!("it has no {}", probe.field),
         )),
         Err(error) => Err(Outcome::could_not_look(place, error.to_string())),
+    }
+}
+
+async fn of_log(scene: &Scene<'_>, probe: &AnswerProbe) -> Result<Truth> {
+    let mut lines = Vec::new();
+    for pod in pods::find(scene, &probe.namespace, &probe.of).await? {
+        let log = pods::log(
+            scene,
+            &pod,
+            &probe.container,
+            probe.fact == Fact::PreviousLog,
+        )
+        .await?;
+        let counts = |line: &&str| !line.is_empty() && line.contains(&probe.containing);
+        lines.extend(log.lines().map(str::trim).filter(counts).map(str::to_owned));
+    }
+    match lines.is_empty() {
+        true => Err(Outcome::could_not_look(
+            &probe.of,
+            "its log has no such lines",
+        )),
+        false => Ok(Truth::Log(lines)),
     }
 }
 

@@ -283,7 +283,7 @@ impl Usage {
         for pid in pids {
             let tasks = fs::read_dir(format!("/proc/{pid}/task"));
             usage.tasks += tasks.map_or(0, Iterator::count);
-            let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
+            let stat = crate::sys::read_proc(pid, "stat").unwrap_or_default();
             let fields: Vec<&str> = stat
                 .rsplit(')')
                 .next()
@@ -306,7 +306,7 @@ impl Usage {
 }
 
 fn process_name(pid: i32) -> String {
-    fs::read_to_string(format!("/proc/{pid}/comm"))
+    crate::sys::read_proc(pid, "comm")
         .unwrap_or_default()
         .trim()
         .to_owned()

@@ -1,0 +1,64 @@
+//! Decodes the schemas inside a `JSONSchemaProps`, the only recursive type in the API.
+
+use serde_json::{Map, Value};
+
+use super::{DecodeError, Struct, decode_struct, json_name, strip_indexes};
+
+/// Decodes the schemas below the already decoded `schema`.
+pub(super) fn decode(
+    shape: &Struct,
+    schema: &mut Map<String, Value>,
+    path: &str,
+    unknown: &mut Vec<String>,
+) -> Result<(), DecodeError> {
+    for (keyword, value) in schema {
+        let path = || format!("{path}.{keyword}");
+        match (keyword.as_str(), value) {
+            ("properties", Value::Object(fields)) => {
+                let path = path();
+                for (name, field) in fields {
+                    // Unknown fields are reported with the map's key, and type errors without.
+                    let mut below = Vec::new();
+                    one(shape, field, &path, &mut below)?;
+                    unknown.extend(
+                        below
+                            .iter()
+                            .map(|found| format!("{path}.{name:.256}{}", &found[path.len()..])),
+                    );
+                }
+            }
+            ("allOf" | "anyOf" | "oneOf", Value::Array(items)) => {
+                for (index, item) in items.iter_mut().enumerate() {
+                    one(shape, item, &format!("{}[{index}]", path()), unknown)?;
+                }
+            }
+            ("not", value) => one(shape, value, &path(), unknown)?,
+            ("items", Value::Array(_)) | ("additionalProperties", Value::Bool(_)) => {}
+            // These have their own decoders in Go, which drop unknown fields silently.
+            ("items" | "additionalProperties", value) => {
+                one(shape, value, &path(), &mut Vec::new())?
+            }
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+fn one(
+    shape: &Struct,
+    value: &mut Value,
+    path: &str,
+    unknown: &mut Vec<String>,
+) -> Result<(), DecodeError> {
+    if value.is_null() {
+        *value = Map::new().into();
+    }
+    match value {
+        Value::Object(schema) => decode_struct(shape, schema, path, unknown),
+        other => Err(DecodeError(format!(
+            "json: cannot unmarshal {} into Go struct field JSONSchemaProps.{} of type v1.JSONSchemaProps",
+            json_name(other),
+            strip_indexes(path)
+        ))),
+    }
+}

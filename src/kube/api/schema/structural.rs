@@ -1,0 +1,223 @@
+//! What a structural schema does to an object: pruning and defaulting. Also its published form.
+
+use serde_json::{Value, json};
+
+use super::{DecodeError, decode_as, object_meta};
+use crate::object::{self, flag, map, set, strings, text};
+
+pub(crate) const EMBEDDED: &str = "x-kubernetes-embedded-resource";
+pub(crate) const INT_OR_STRING: &str = "x-kubernetes-int-or-string";
+pub(crate) const LIST_KEYS: &str = "x-kubernetes-list-map-keys";
+pub(crate) const LIST_TYPE: &str = "x-kubernetes-list-type";
+pub(crate) const MAP_TYPE: &str = "x-kubernetes-map-type";
+pub(crate) const PRESERVE_UNKNOWN: &str = "x-kubernetes-preserve-unknown-fields";
+pub(crate) const RULES: &str = "x-kubernetes-validations";
+
+/// The fields that every API object has, whatever its schema says.
+pub(crate) const IMPLIED: [&str; 3] = ["apiVersion", "kind", "metadata"];
+
+/// The schema of an object's field; null if it has none.
+pub(crate) fn field<'a>(schema: &'a Value, name: &str) -> &'a Value {
+    schema["properties"]
+        .get(name)
+        .unwrap_or(&schema["additionalProperties"])
+}
+
+/// What identifies an item of a list of type `set` or `map`; `None` if the list is atomic.
+pub(crate) fn item_key(list: &Value, item: &Value) -> Option<Value> {
+    let part = |name| {
+        let default = field(&list["items"], name).get("default");
+        Some((name, item.get(name).or(default)?.clone()))
+    };
+    match text(list, LIST_TYPE) {
+        "set" => Some(item.clone()),
+        "map" => Some(strings(list, LIST_KEYS).filter_map(part).collect()),
+        _ => None,
+    }
+}
+
+/// Prunes a request's body and checks its metadata. Returns the paths of the unknown fields.
+pub(crate) fn decode(schema: &Value, object: &mut Value) -> Result<Vec<String>, DecodeError> {
+    let mut pruner = Pruner::default();
+    pruner.metadata(object, "");
+    pruner.value(schema, object, "", false);
+    pruner.error.map_or(Ok(pruner.unknown), Err)
+}
+
+/// Removes unknown fields from an API object, and nulls that aren't allowed.
+pub(crate) fn prune(schema: &Value, object: &mut Value) {
+    Pruner::default().value(schema, object, "", false);
+}
+
+/// Whether a part of an object has fields that `schema` would prune.
+pub(crate) fn has_unknown_fields(schema: &Value, value: &Value) -> bool {
+    let mut pruner = Pruner::default();
+    pruner.value(schema, &mut value.clone(), ".", false);
+    !pruner.unknown.is_empty()
+}
+
+/// Its paths start with a dot, and are empty at the root.
+#[derive(Default)]
+struct Pruner {
+    unknown: Vec<String>,
+    error: Option<DecodeError>,
+}
+
+impl Pruner {
+    fn report(&mut self, path: &str) {
+        self.unknown
+            .push(path.strip_prefix('.').unwrap_or(path).to_owned());
+    }
+
+    fn metadata(&mut self, object: &mut Value, path: &str) {
+        let Some(metadata) = object.get_mut("metadata").filter(|value| !value.is_null()) else {
+            return;
+        };
+        match decode_as(object_meta(), metadata) {
+            Ok(unknown) => unknown
+                .iter()
+                .for_each(|name| self.report(&format!("{path}.metadata.{name}"))),
+            Err(error) => self.error = Some(error),
+        }
+    }
+
+    /// `preserve` is inherited by the items of a list, but not by fields.
+    fn value(&mut self, schema: &Value, value: &mut Value, path: &str, preserve: bool) {
+        let (preserve, embedded) = (
+            preserve || flag(schema, PRESERVE_UNKNOWN),
+            flag(schema, EMBEDDED),
+        );
+        if embedded {
+            self.metadata(value, path);
+        }
+        match value {
+            Value::Array(items) => {
+                for (index, item) in items.iter_mut().enumerate() {
+                    self.value(
+                        &schema["items"],
+                        item,
+                        &format!("{path}[{index}]"),
+                        preserve,
+                    );
+                }
+            }
+            Value::Object(fields) => fields.retain(|name, part| {
+                let implied = (embedded || path.is_empty()) && IMPLIED.contains(&name.as_str());
+                // Paths are copied for each value below, so a huge key must not get into them.
+                let (schema, path) = (field(schema, name), format!("{path:.1024}.{name:.1024}"));
+                if implied || schema.is_null() && preserve {
+                    return true;
+                }
+                if schema.is_null() {
+                    self.report(&path);
+                    return false;
+                }
+                self.value(schema, part, &path, false);
+                !part.is_null() || flag(schema, "nullable") || schema.get("default").is_some()
+            }),
+            _ => {}
+        }
+    }
+}
+
+/// Fills in missing fields, and replaces nulls that aren't allowed.
+pub(crate) fn apply_defaults(schema: &Value, value: &mut Value) {
+    if !schema.is_object() {
+        return;
+    }
+    if value.is_null() && !flag(schema, "nullable") {
+        *value = schema["default"].clone();
+    }
+    match value {
+        Value::Array(items) => items
+            .iter_mut()
+            .for_each(|item| apply_defaults(&schema["items"], item)),
+        Value::Object(fields) => {
+            for (name, property) in map(schema, "properties").into_iter().flatten() {
+                if let Some(default) = property.get("default") {
+                    fields.entry(name).or_insert_with(|| default.clone());
+                }
+            }
+            for (name, part) in fields {
+                apply_defaults(field(schema, name), part);
+            }
+        }
+        _ => {}
+    }
+}
+
+/// Calls `change` on a schema, and then on those of its fields and items.
+pub(crate) fn rewrite(schema: &mut Value, change: &dyn Fn(&mut Value)) {
+    if !schema.is_object() {
+        return;
+    }
+    change(schema);
+    for (keyword, value) in schema.as_object_mut().into_iter().flatten() {
+        match (keyword.as_str(), value) {
+            ("properties", Value::Object(fields)) => {
+                fields.values_mut().for_each(|field| rewrite(field, change))
+            }
+            ("items" | "additionalProperties", value) => rewrite(value, change),
+            _ => {}
+        }
+    }
+}
+
+/// Spells out what a kind's schema implies. `metadata` refers to the schema of `ObjectMeta`.
+pub(crate) fn complete(schema: &mut Value, metadata: &Value) {
+    let add_implied = |schema: &mut Value| {
+        let string = |description| json!({"type": "string", "description": description});
+        set(
+            schema,
+            "properties.apiVersion",
+            string("The API group and version of this object."),
+        );
+        set(
+            schema,
+            "properties.kind",
+            string("The kind of this object, in CamelCase."),
+        );
+        set(schema, "properties.metadata", metadata.clone());
+        set(
+            schema,
+            "properties.metadata.description",
+            "The name, labels and other standard metadata.".into(),
+        );
+    };
+    add_implied(schema);
+    rewrite(schema, &|schema| {
+        if flag(schema, INT_OR_STRING) {
+            object::set_default(schema, "anyOf", int_or_string());
+        }
+        if flag(schema, EMBEDDED) {
+            add_implied(schema);
+            let identity = ["kind", "apiVersion"];
+            let others = strings(schema, "required").filter(|name| !identity.contains(name));
+            schema["required"] = others.chain(identity).collect();
+        }
+    });
+}
+
+/// The only `anyOf` that may name types.
+pub(crate) fn int_or_string() -> Value {
+    json!([{"type": "integer"}, {"type": "string"}])
+}
+
+/// Removes from one level of a schema what OpenAPI v2 can't express.
+pub(crate) fn downgrade(schema: &mut Value) {
+    let mut dropped = vec!["allOf", "anyOf", "oneOf", "not", "default", "nullable"];
+    if flag(schema, "nullable") || flag(schema, PRESERVE_UNKNOWN) {
+        dropped.extend(["type", "items", "properties", "required"]);
+    }
+    let required =
+        strings(schema, "required").filter(|name| !flag(field(schema, name), "nullable"));
+    schema["required"] = required.collect();
+    dropped.extend(
+        object::list(schema, "required")
+            .is_empty()
+            .then_some("required"),
+    );
+    for keyword in dropped {
+        object::remove(schema, keyword);
+    }
+}

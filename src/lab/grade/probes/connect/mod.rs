@@ -1,0 +1,204 @@
+//! The `connect` probe. The client is the grader's own code on a thread in the source's network
+//! namespace, so a student can't replace it.
+
+mod client;
+mod ends;
+mod guest;
+mod keys;
+mod resolve;
+
+use std::net::SocketAddr;
+
+use lab_format::{Cluster, Table};
+use net::tls::{Certificate, Names};
+use rustls_pki_types::pem::PemObject as _;
+
+use crate::{
+    probe::{Probe, Result, SETTLE, Scene},
+    verdict::Outcome,
+};
+use client::{Reply, Seen};
+use ends::{Source, Target};
+pub use keys::ConnectProbe;
+use keys::{Expect, Scheme, Url};
+
+/// How much of a response is quoted.
+const QUOTE_CHARS: usize = 120;
+
+/// How often each node tries a silent target. A Service may pick a Pod on another node.
+const CONTROL_ATTEMPTS: u32 = 8;
+
+impl Probe for ConnectProbe {
+    const KEY: &str = "connect";
+
+    fn default_name(&self) -> String {
+        let result = match self.expect {
+            Expect::Answers => "answers",
+            Expect::Refused => "refuses connections",
+            Expect::Dropped => "is blocked",
+            Expect::TlsRejected => "rejects the TLS handshake",
+            Expect::UnknownName => "does not resolve",
+        };
+        format!("{} {result}", self.connect)
+    }
+
+    fn validate(&self, table: &Table<'_>, cluster: Cluster) {
+        keys::validate(self, table, cluster);
+    }
+
+    async fn check(&self, scene: &Scene<'_>) -> Result {
+        let url = Url::parse(&self.connect).ok_or_else(|| self.blind("invalid URL"))?;
+        guest::await_policies(scene)?;
+        let try_all = async || {
+            let sources = match self.from_labels.as_str() {
+                "" => ends::sources(scene, self).await?,
+                _ => vec![guest::create(scene, self).await?],
+            };
+            let targets = ends::targets(scene, self, url.port).await?;
+            let mut found = String::new();
+            for source in &sources {
+                for target in &targets {
+                    for _ in 0..self.repeat {
+                        found = self.try_once(scene, &url, source, target)?;
+                    }
+                }
+            }
+            Ok(Outcome::passed(found))
+        };
+        scene.patience.until(SETTLE, try_all).await
+    }
+}
+
+impl ConnectProbe {
+    fn blind(&self, reason: &str) -> Outcome {
+        Outcome::could_not_look(&self.connect, reason)
+    }
+
+    /// What a client at `source` sees. Without an `address`, it resolves the URL's host.
+    fn observe(&self, url: &Url, source: &Source, address: Option<SocketAddr>) -> Result<Seen> {
+        let network = &source.network;
+        match network.run(&|| client::observe(self, url, network, address)) {
+            Ok(seen) => seen.map_err(|error| self.blind(&error.to_string())),
+            Err(error) => Err(self.blind(&error.to_string())),
+        }
+    }
+
+    /// Returns what was found if it is what the check expects.
+    fn try_once(
+        &self,
+        scene: &Scene<'_>,
+        url: &Url,
+        source: &Source,
+        target: &Target,
+    ) -> Result<String> {
+        let place = format!("{}{} from {}", self.connect, target.label, source.label);
+        let mut seen = self.observe(url, source, target.address)?;
+        if let (Expect::Dropped, &Seen::Silence(address)) = (self.expect, &seen) {
+            if !self.is_alive(scene, url, address)? {
+                let found = format!("{address} doesn't answer any node either");
+                return Err(Outcome::failed(
+                    place,
+                    found,
+                    "a working server that is blocked for this client",
+                ));
+            }
+            // Silence before and after an answer to the node is neither load nor a dead target.
+            seen = self.observe(url, source, Some(address))?;
+        }
+        let expected = match (self.expect, &seen) {
+            (Expect::Answers, Seen::Answer(reply)) => {
+                self.check_certificate(scene, &place, reply)?;
+                self.check_reply(&place, reply)?;
+                return Ok(seen.to_string());
+            }
+            (Expect::Refused, Seen::Refused)
+            | (Expect::Dropped, Seen::Silence(_))
+            | (Expect::TlsRejected, Seen::TlsRejected(_))
+            | (Expect::UnknownName, Seen::UnknownName(_)) => return Ok(seen.to_string()),
+            (Expect::Answers, _) if url.scheme == Scheme::Dns => "an address",
+            (Expect::Answers, _) => "an answer",
+            (Expect::Refused, _) => "the connection to be refused",
+            (Expect::Dropped, _) => "the packets to be dropped",
+            (Expect::TlsRejected, _) => "the server to reject the handshake",
+            (Expect::UnknownName, _) => "no such name",
+        };
+        Err(Outcome::failed(place, seen.to_string(), expected))
+    }
+
+    /// Whether any node gets an answer. No NetworkPolicy isolates a Pod from its own node.
+    fn is_alive(&self, scene: &Scene<'_>, url: &Url, address: SocketAddr) -> Result<bool> {
+        let nodes = scene.addresses.keys();
+        let nodes: Vec<_> = nodes
+            .filter_map(|name| Source::node(scene, name).ok())
+            .collect();
+        if nodes.is_empty() {
+            return Err(self.blind("no node could be entered"));
+        }
+        // Workers come last by name, and run most Pods.
+        let attempts = if self.to_pods.is_empty() {
+            CONTROL_ATTEMPTS
+        } else {
+            1
+        };
+        for node in (0..attempts).flat_map(|_| nodes.iter().rev()) {
+            if let Seen::Answer(_) = self.observe(url, node, Some(address))? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    fn check_reply(&self, place: &str, reply: &Reply) -> Result<()> {
+        let is_in_body = |text: &&String| match reply.addresses.is_empty() {
+            true => reply.body.contains(text.as_str()),
+            false => reply.addresses.contains(text),
+        };
+        let (found, expected) = if reply.status != 0 && u32::from(reply.status) != self.status {
+            (reply.to_string(), format!("status {}", self.status))
+        } else if !self.location.is_empty() && reply.location != self.location {
+            (
+                reply.to_string(),
+                format!("a redirect to {}", self.location),
+            )
+        } else {
+            match self.contains.iter().find(|text| !is_in_body(text)) {
+                None => return Ok(()),
+                Some(address) if !reply.addresses.is_empty() => {
+                    (reply.to_string(), address.clone())
+                }
+                Some(text) => {
+                    let body = reply.body.split_whitespace().collect::<Vec<_>>().join(" ");
+                    (
+                        format!("the response `{body:.QUOTE_CHARS$}`"),
+                        format!("a response with `{text}`"),
+                    )
+                }
+            }
+        };
+        Err(Outcome::failed(place, found, expected))
+    }
+
+    fn check_certificate(&self, scene: &Scene<'_>, place: &str, reply: &Reply) -> Result<()> {
+        let path = &self.server_certificate;
+        if path.is_empty() {
+            return Ok(());
+        }
+        let unusable = |found| Outcome::failed(scene.node.place(path), found, "a certificate");
+        let pem = scene
+            .node
+            .text(path)
+            .map_err(|found| found.map_or_else(|blind| blind, unusable))?;
+        let wanted = Certificate::from_pem_slice(pem.as_bytes())
+            .map_err(|_| unusable("no certificate".into()))?;
+        let found = match &reply.certificate {
+            Some(served) if *served == wanted => return Ok(()),
+            Some(served) => format!("another certificate (CN={})", Names::of(served).common),
+            None => "no certificate".into(),
+        };
+        Err(Outcome::failed(
+            place,
+            found,
+            format!("the certificate in {path}"),
+        ))
+    }
+}

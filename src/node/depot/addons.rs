@@ -1,0 +1,100 @@
+//! The manifests of cluster add-ons, which labs install and students download.
+
+/// One file of an add-on.
+pub struct Manifest {
+    /// The add-on's name in `[cluster]`, or `kube-proxy` or `coredns`, which every cluster has.
+    pub addon: &'static str,
+    /// Where its project publishes it, without `https://`. `*` stands for any one path segment,
+    /// such as a version. Empty if it can't be downloaded.
+    pub urls: &'static [&'static str],
+    /// YAML. Without URLs, it may use the placeholders of `lab/format/provision/addons.rs`.
+    pub text: &'static str,
+    /// A shell condition that holds once the add-on works; empty if a finished rollout is enough.
+    /// It runs on a control plane, with the nodes' addresses in `$NODE_IPS`.
+    pub ready: &'static str,
+}
+
+/// All manifests, in the order in which they are installed.
+pub const MANIFESTS: &[Manifest] = &[
+    // Services
+    Manifest {
+        addon: "kube-proxy",
+        urls: &[],
+        text: include_str!("addons/kube-proxy.yaml"),
+        ready: r#"for ip in $NODE_IPS; do
+            exec 3<>"/dev/tcp/$ip/10256" && printf 'GET /healthz HTTP/1.0\r\n\r\n' >&3 &&
+                read -r _ status _ <&3 && [ "$status" = 200 ] || exit
+        done"#,
+    },
+    // DNS
+    Manifest {
+        addon: "coredns",
+        urls: &[],
+        text: include_str!("addons/coredns.yaml"),
+        ready: "dig +short +timeout=1 +tries=1 @10.96.0.10 kubernetes.default.svc.cluster.local |
+            grep -qx 10.96.0.1",
+    },
+    // Pod networks
+    Manifest {
+        addon: "calico",
+        urls: &[
+            "raw.githubusercontent.com/projectcalico/calico/*/manifests/calico.yaml",
+            "docs.projectcalico.org/manifests/calico.yaml",
+        ],
+        text: include_str!("addons/calico.yaml"),
+        ready: "",
+    },
+    Manifest {
+        addon: "flannel",
+        urls: &[
+            "github.com/flannel-io/flannel/releases/latest/download/kube-flannel.yml",
+            "github.com/flannel-io/flannel/releases/download/*/kube-flannel.yml",
+            "raw.githubusercontent.com/flannel-io/flannel/*/Documentation/kube-flannel.yml",
+            "raw.githubusercontent.com/coreos/flannel/*/Documentation/kube-flannel.yml",
+        ],
+        text: include_str!("addons/flannel.yaml"),
+        ready: "for ip in $NODE_IPS; do ssh $ip test -f /run/flannel/subnet.env || exit; done",
+    },
+    // Load balancers
+    Manifest {
+        addon: "load-balancer",
+        urls: &[],
+        text: include_str!("addons/load-balancer.yaml"),
+        ready: "",
+    },
+    // Ingress and Gateway API
+    Manifest {
+        addon: "ingress-nginx",
+        urls: &[
+            "raw.githubusercontent.com/kubernetes/ingress-nginx/*/deploy/static/provider/cloud/deploy.yaml",
+        ],
+        text: include_str!("addons/ingress-nginx.yaml"),
+        ready: "",
+    },
+    Manifest {
+        addon: "gateway",
+        urls: &["github.com/kubernetes-sigs/gateway-api/releases/download/*/standard-install.yaml"],
+        text: include_str!("addons/gateway-api.yaml"),
+        ready: "",
+    },
+    Manifest {
+        addon: "gateway",
+        urls: &[
+            "raw.githubusercontent.com/nginx/nginx-gateway-fabric/*/deploy/default/deploy.yaml",
+        ],
+        text: include_str!("addons/nginx-gateway.yaml"),
+        ready: "",
+    },
+];
+
+/// The manifest at a URL without its scheme.
+pub(crate) fn find(url: &str) -> Option<&'static Manifest> {
+    let matches = |pattern: &&str| {
+        let mut segments = pattern.split('/').zip(url.split('/'));
+        pattern.split('/').count() == url.split('/').count()
+            && segments.all(|(wanted, given)| wanted == given || wanted == "*" && !given.is_empty())
+    };
+    MANIFESTS
+        .iter()
+        .find(|manifest| manifest.urls.iter().any(matches))
+}

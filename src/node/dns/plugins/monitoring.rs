@@ -1,0 +1,166 @@
+//! The plugins that serve HTTP: `health`, `ready` and `prometheus`.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use http::StatusCode;
+use parking_lot::Mutex;
+
+use super::{Added, Shared, Site, kubernetes::Cluster, only_once};
+use crate::chain::{Next, Pending, Plugin, Request};
+use crate::corefile::{Directive, Result, duration};
+use crate::listen::{self, Page, Task};
+use crate::{message::rcode_name, record::type_name};
+
+/// How long `/ready` waits for the API. The kubelet would otherwise ask a new Pod dozens of times.
+const READY_WAIT: Duration = Duration::from_millis(800);
+
+pub static IS_STOPPING: AtomicBool = AtomicBool::new(false);
+
+/// By name, then by labels. They survive a reload.
+static COUNTERS: Mutex<BTreeMap<&str, BTreeMap<String, u64>>> = Mutex::new(BTreeMap::new());
+
+/// The image's tag, which its recipe puts in the environment, or else kubeadm's default.
+pub fn version() -> String {
+    let default = |_| {
+        component::version()
+            .release
+            .coredns
+            .trim_start_matches('v')
+            .into()
+    };
+    std::env::var("KUBEDRILL_COREDNS_VERSION").unwrap_or_else(default)
+}
+
+fn address(directive: &Directive, default: &str) -> Result<String> {
+    match &directive.args[..] {
+        [] => Ok(default.into()),
+        [address] if address.contains(':') => Ok(address.clone()),
+        [address] => Err(format!("address {address}: missing port in address")),
+        _ => Err(directive.wrong_count()),
+    }
+}
+
+pub(super) fn health(uses: &[Directive], _: &mut Site, shared: &mut Shared) -> Added {
+    let mut chosen = ":8080".to_owned();
+    for directive in uses {
+        chosen = address(directive, &chosen)?;
+        for option in &directive.options {
+            let ["lameduck", text] = option.words()[..] else {
+                return Err(option.reject("lameduck", ""));
+            };
+            shared.lameduck = duration(text).map_err(|error| {
+                format!("unable to parse lameduck duration value: '{text}' : {error}")
+            })?;
+        }
+    }
+    shared.pages.insert((chosen, "/health"));
+    Ok(None)
+}
+
+pub(super) fn ready(uses: &[Directive], _: &mut Site, shared: &mut Shared) -> Added {
+    shared.pages.insert((address(&uses[0], ":8181")?, "/ready"));
+    for option in &uses[0].options {
+        match option.words()[..] {
+            // Both mean the same for `kubernetes`, which stays ready.
+            ["monitor", "until-ready" | "continuously"] => {}
+            ["monitor", other] => {
+                return Err(option.error(&format!("monitor type '{other}' not supported")));
+            }
+            _ => return Err(option.reject("monitor", "")),
+        }
+    }
+    only_once(uses).map(|()| None)
+}
+
+pub(super) fn prometheus(uses: &[Directive], _: &mut Site, shared: &mut Shared) -> Added {
+    shared
+        .pages
+        .insert((address(&uses[0], "localhost:9153")?, "/metrics"));
+    if let Some(option) = uses[0].options.first() {
+        return Err(match option.name.as_str() {
+            "runtime_metrics" | "tls" => option.refuse(),
+            other => option.error(&format!("unknown option: {other}")),
+        });
+    }
+    only_once(uses)?;
+    Ok(Some(Arc::new(Metrics)))
+}
+
+pub fn listen(shared: &Shared) -> Result<Vec<Task>> {
+    let tasks = shared.pages.iter().map(|(address, path)| {
+        let clusters = shared.clusters.clone();
+        let page: Page = match *path {
+            "/ready" => Box::new(move || Box::pin(readiness(clusters.clone()))),
+            "/metrics" => Box::new(|| Box::pin(async { (StatusCode::OK, metrics()) })),
+            _ => Box::new(|| Box::pin(async { (StatusCode::OK, "OK".into()) })),
+        };
+        listen::http(address, path, page)
+    });
+    tasks.collect()
+}
+
+async fn readiness(clusters: Vec<Arc<Cluster>>) -> (StatusCode, String) {
+    if IS_STOPPING.load(Ordering::Relaxed) {
+        return (StatusCode::SERVICE_UNAVAILABLE, "Shutting down".into());
+    }
+    for cluster in clusters {
+        if !cluster.syncs_within(READY_WAIT).await {
+            println!("[INFO] plugin/ready: Plugins not ready: \"kubernetes\"");
+            return (StatusCode::SERVICE_UNAVAILABLE, "kubernetes".into());
+        }
+    }
+    (StatusCode::OK, "OK".into())
+}
+
+fn metrics() -> String {
+    let mut text = format!(
+        "# TYPE coredns_build_info gauge\ncoredns_build_info{{version=\"{}\"}} 1\n",
+        version()
+    );
+    for (name, series) in COUNTERS.lock().iter() {
+        text += &format!("# TYPE {name} counter\n");
+        for (labels, count) in series {
+            text += &format!("{name}{{{labels}}} {count}\n");
+        }
+    }
+    text
+}
+
+fn count(name: &'static str, labels: String) {
+    *COUNTERS
+        .lock()
+        .entry(name)
+        .or_default()
+        .entry(labels)
+        .or_default() += 1;
+}
+
+struct Metrics;
+
+impl Plugin for Metrics {
+    fn serve<'a>(&'a self, request: &'a Request, next: Next<'a>) -> Pending<'a> {
+        Box::pin(async move {
+            let outcome = next.serve(request).await;
+            let rcode = rcode_name(
+                outcome
+                    .as_ref()
+                    .map_or_else(|failure| failure.rcode, |reply| reply.rcode),
+            );
+            let server = format!(r#"server="dns://{}""#, next.server.address);
+            let zone = format!(r#"view="",zone="{}""#, next.zone);
+            let (protocol, kind) = (request.protocol(), type_name(request.query.kind));
+            count(
+                "coredns_dns_requests_total",
+                format!(r#"family="1",proto="{protocol}",{server},type="{kind}",{zone}"#),
+            );
+            count(
+                "coredns_dns_responses_total",
+                format!(r#"rcode="{rcode}",{server},{zone}"#),
+            );
+            outcome
+        })
+    }
+}

@@ -1,0 +1,183 @@
+//! Resource records of class IN, and their form in zone files (RFC 1035, section 5).
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+
+use simple_dns::rdata::{self, RData};
+use simple_dns::{Name, QTYPE};
+
+use crate::name;
+
+pub const A: u16 = 1;
+pub const NS: u16 = 2;
+pub const CNAME: u16 = 5;
+pub const SOA: u16 = 6;
+pub const PTR: u16 = 12;
+pub const HINFO: u16 = 13;
+pub const MX: u16 = 15;
+pub const TXT: u16 = 16;
+pub const AAAA: u16 = 28;
+pub const SRV: u16 = 33;
+pub const IXFR: u16 = 251;
+pub const AXFR: u16 = 252;
+pub const ANY: u16 = 255;
+const CAA: u16 = 257;
+
+pub fn type_name(kind: u16) -> String {
+    match QTYPE::try_from(kind) {
+        Ok(QTYPE::TYPE(kind)) => format!("{kind:?}"),
+        Ok(kind) => format!("{kind:?}"),
+        Err(_) => format!("TYPE{kind}"),
+    }
+}
+
+/// Ignores case.
+pub fn parse_type(text: &str) -> Option<u16> {
+    (A..=CAA)
+        .find(|kind| QTYPE::try_from(*kind).is_ok() && type_name(*kind).eq_ignore_ascii_case(text))
+}
+
+#[derive(Clone, PartialEq)]
+pub struct Record {
+    pub name: String,
+    pub ttl: u32,
+    pub data: RData<'static>,
+}
+
+impl Record {
+    pub fn address(name: &str, ttl: u32, address: IpAddr) -> Self {
+        let data = match address {
+            IpAddr::V4(ip) => RData::A(ip.into()),
+            IpAddr::V6(ip) => RData::AAAA(ip.into()),
+        };
+        Self {
+            name: name.into(),
+            ttl,
+            data,
+        }
+    }
+
+    /// `data` is written as in a zone file. `None` if it is malformed, or its type is not supported.
+    pub fn new(name: &str, ttl: u32, kind: u16, data: &str) -> Option<Self> {
+        let host = |text: &str| name::defect(text).is_none().then(|| name::to_wire(text));
+        let data = match (kind, &data.split_whitespace().collect::<Vec<_>>()[..]) {
+            (A, [ip]) => RData::A(ip.parse::<Ipv4Addr>().ok()?.into()),
+            (AAAA, [ip]) => RData::AAAA(ip.parse::<Ipv6Addr>().ok()?.into()),
+            (CNAME, [target]) => RData::CNAME(host(target)?.into()),
+            (NS, [target]) => RData::NS(host(target)?.into()),
+            (PTR, [target]) => RData::PTR(host(target)?.into()),
+            (MX, [preference, target]) => RData::MX(rdata::MX {
+                preference: preference.parse().ok()?,
+                exchange: host(target)?,
+            }),
+            (SRV, [priority, weight, port, target]) => RData::SRV(rdata::SRV {
+                priority: priority.parse().ok()?,
+                weight: weight.parse().ok()?,
+                port: port.parse().ok()?,
+                target: host(target)?,
+            }),
+            (SOA, [server, mailbox, serial, refresh, retry, expire, minimum]) => {
+                RData::SOA(rdata::SOA {
+                    mname: host(server)?,
+                    rname: host(mailbox)?,
+                    serial: serial.parse().ok()?,
+                    refresh: refresh.parse().ok()?,
+                    retry: retry.parse().ok()?,
+                    expire: expire.parse().ok()?,
+                    minimum: minimum.parse().ok()?,
+                })
+            }
+            (TXT, [_, ..]) => RData::TXT(parse_strings(data)?),
+            _ => return None,
+        };
+        Some(Self {
+            name: name.into(),
+            ttl,
+            data,
+        })
+    }
+
+    /// Parses `NAME [TTL] [IN] TYPE DATA`.
+    pub fn parse(line: &str) -> Option<Self> {
+        let (owner, mut rest) = line.trim().split_once(char::is_whitespace)?;
+        let mut ttl = 3600;
+        while name::defect(owner).is_none() {
+            let word;
+            (word, rest) = rest.trim().split_once(char::is_whitespace)?;
+            match parse_type(word) {
+                Some(TXT) => return Self::new(&name::absolute(owner), ttl, TXT, rest),
+                Some(kind) => {
+                    return Self::new(
+                        &name::absolute(owner),
+                        ttl,
+                        kind,
+                        &rest.replace(['(', ')'], " "),
+                    );
+                }
+                None if word.eq_ignore_ascii_case("IN") => {}
+                None => ttl = word.parse().ok()?,
+            }
+        }
+        None
+    }
+
+    pub fn kind(&self) -> u16 {
+        self.data.type_code().into()
+    }
+
+    /// The data as a zone file has it.
+    pub fn text(&self) -> String {
+        match &self.data {
+            RData::A(a) => Ipv4Addr::from(a.address).to_string(),
+            RData::AAAA(a) => Ipv6Addr::from(a.address).to_string(),
+            RData::CNAME(rdata::CNAME(name))
+            | RData::NS(rdata::NS(name))
+            | RData::PTR(rdata::PTR(name)) => format!("{name}."),
+            RData::MX(mx) => format!("{} {}.", mx.preference, mx.exchange),
+            RData::SRV(srv) => format!(
+                "{} {} {} {}.",
+                srv.priority, srv.weight, srv.port, srv.target
+            ),
+            RData::SOA(soa) => format!(
+                "{}. {}. {} {} {} {} {}",
+                soa.mname, soa.rname, soa.serial, soa.refresh, soa.retry, soa.expire, soa.minimum
+            ),
+            RData::TXT(txt) => {
+                let strings = txt.iter_raw().map(|(key, value)| match value {
+                    Some(value) => go::quote(&[key, b"=", value].concat()),
+                    None => go::quote(key),
+                });
+                strings.collect::<Vec<_>>().join(" ")
+            }
+            _ => "; kubedrill can't print this type".into(),
+        }
+    }
+
+    /// The name that the record points to.
+    pub fn target_mut(&mut self) -> Option<&mut Name<'static>> {
+        Some(match &mut self.data {
+            RData::CNAME(rdata::CNAME(name))
+            | RData::NS(rdata::NS(name))
+            | RData::PTR(rdata::PTR(name)) => name,
+            RData::MX(mx) => &mut mx.exchange,
+            RData::SRV(srv) => &mut srv.target,
+            RData::SOA(soa) => &mut soa.mname,
+            _ => return None,
+        })
+    }
+}
+
+/// Parses words and quoted strings.
+fn parse_strings(text: &str) -> Option<rdata::TXT<'static>> {
+    let mut strings = rdata::TXT::new();
+    for (index, part) in text.split('"').enumerate() {
+        let is_quoted = index % 2 == 1;
+        for string in if is_quoted {
+            vec![part]
+        } else {
+            part.split_whitespace().collect()
+        } {
+            strings.add_string(string).ok()?;
+        }
+    }
+    Some(strings.into_owned())
+}

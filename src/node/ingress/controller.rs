@@ -1,0 +1,126 @@
+//! The loop of both controllers. After any change, it translates all objects again.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use go::klog;
+use kube_api::object;
+use kube_api::resources::{self, Resource};
+use kube_client::{Client, Store};
+use net::http::{Handler, Server};
+use serde_json::Value;
+use tokio::sync::Notify;
+
+use crate::cluster::Cluster;
+use crate::plan::{Plan, Verb};
+use crate::server::{self, Sockets};
+
+const FIRST_RETRY: Duration = Duration::from_millis(100);
+const LAST_RETRY: Duration = Duration::from_secs(10);
+/// The pause between translations, which batches a burst of changes.
+const BATCH: Duration = Duration::from_millis(10);
+
+pub struct Controller {
+    /// What to watch besides Services, EndpointSlices and Secrets.
+    pub kinds: Vec<Arc<Resource>>,
+    /// Opens once the first table is being served.
+    pub health_port: u16,
+    pub translate: Box<dyn Fn(&Cluster) -> Plan>,
+}
+
+impl Controller {
+    /// Returns only if a port can't be opened.
+    pub async fn run(self, client: Client) -> Result<(), String> {
+        let changed = Arc::new(Notify::new());
+        let stores = self.watch(&client, &changed).await;
+        let (mut sockets, mut logged) = (Sockets::default(), BTreeSet::new());
+        let (mut health_port, mut retry) = (Some(self.health_port), FIRST_RETRY);
+        loop {
+            let mut cluster = Cluster::new(kube_api::time::rfc3339(component::now()));
+            for (kind, store) in &stores {
+                store
+                    .all()
+                    .into_iter()
+                    .for_each(|item| cluster.insert(kind, item));
+            }
+            let mut plan = (self.translate)(&cluster);
+            // Serve and log first, so that both are done when a status announces them.
+            sockets.serve(std::mem::take(&mut plan.table)).await?;
+            plan.warnings
+                .difference(&logged)
+                .for_each(|warning| klog::warning(warning));
+            logged = plan.warnings;
+            if let Some(port) = health_port.take() {
+                let ok: Handler =
+                    Arc::new(|_| Box::pin(async { http::Response::new("ok".into()) }));
+                tokio::spawn(Server::default().listen(server::bind(port).await?, None, ok));
+                klog::info("Caches are synced; serving traffic");
+            }
+            let mut failed = false;
+            for (verb, kind, item) in plan.writes {
+                let Err(error) = write(&client, &stores[kind], verb, &item).await else {
+                    continue;
+                };
+                failed = true;
+                if !error.is_conflict() && !error.is_not_found() && !error.is_terminating() {
+                    klog::error(&format!(
+                        "{kind} {}: {verb:?} failed: {error}",
+                        object::key(&item)
+                    ));
+                }
+            }
+            tokio::time::sleep(BATCH).await;
+            tokio::select! {
+                () = changed.notified() => retry = FIRST_RETRY,
+                () = tokio::time::sleep(retry), if failed => retry = LAST_RETRY.min(retry * 2),
+            }
+        }
+    }
+
+    /// Starts the informers and waits for their first lists. Returns them by kind.
+    async fn watch(&self, client: &Client, changed: &Arc<Notify>) -> BTreeMap<String, Arc<Store>> {
+        let mut stores = BTreeMap::new();
+        let common = [
+            &*resources::SERVICES,
+            &*resources::ENDPOINT_SLICES,
+            &*resources::SECRETS,
+        ];
+        for resource in self.kinds.iter().chain(common) {
+            let (store, changed) = (Store::new(resource, ""), changed.clone());
+            store.on_change(move |_, _| changed.notify_one());
+            tokio::spawn(store.clone().run(client.clone()));
+            stores.insert(resource.kind.clone(), store);
+        }
+        for store in stores.values() {
+            store.synced().await;
+        }
+        stores
+    }
+}
+
+async fn write(
+    client: &Client,
+    store: &Store,
+    verb: Verb,
+    item: &Value,
+) -> kube_client::Result<()> {
+    let (resource, namespace, name) =
+        (&store.resource, object::namespace(item), object::name(item));
+    let written = match verb {
+        Verb::Create => client.create(resource, namespace, item.clone()).await,
+        Verb::Patch => client.patch(resource, namespace, name, "", item).await,
+        Verb::UpdateStatus => {
+            client
+                .update(resource, &resource.typed(item), "status")
+                .await
+        }
+        Verb::Delete => {
+            return client
+                .delete(resource, namespace, name, object::uid(item), "")
+                .await;
+        }
+    };
+    store.observe(&written?);
+    Ok(())
+}

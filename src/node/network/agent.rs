@@ -1,0 +1,164 @@
+//! What calico-node and flanneld share: startup, routes to the other nodes' Pods, and masquerading.
+
+use std::{net::Ipv4Addr, pin::Pin, process::ExitCode, sync::Arc, time::Duration};
+
+use kube_api::{
+    object::{list, name, text},
+    resources::NODES,
+};
+use kube_client::{Client, Config, Store};
+use sandbox::Subnet;
+use serde_json::Value;
+use tokio::{
+    net::TcpStream,
+    time::{sleep, timeout},
+};
+
+use crate::daemon::Watcher;
+use crate::nft::{Chain, Cidr, Field, Hook, Statement, Verdict};
+
+/// Runs a daemon until it fails or is terminated. Its routes and rules outlive it.
+pub fn run(work: Pin<Box<dyn Future<Output = Result<(), String>>>>) -> ExitCode {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build();
+    exit_code(
+        runtime
+            .map_err(|error| error.to_string())
+            .and_then(|runtime| {
+                runtime.block_on(async {
+                    tokio::select! {
+                        outcome = work => outcome,
+                        () = component::terminated() => Ok(()),
+                    }
+                })
+            }),
+    )
+}
+
+/// Logs an error.
+pub fn exit_code(outcome: Result<(), String>) -> ExitCode {
+    let Err(message) = outcome else {
+        return ExitCode::SUCCESS;
+    };
+    go::klog::error(&message);
+    ExitCode::FAILURE
+}
+
+/// A daemon's view of the cluster.
+pub struct Agent {
+    pub client: Client,
+    /// The name of its node.
+    pub node: String,
+    pub pod_cidr: Subnet,
+    pub nodes: Arc<Store>,
+}
+
+impl Agent {
+    /// Connects to the API, and from then on keeps the routes up to date. `variable` holds the
+    /// node's name.
+    pub async fn start(program: &str, variable: &str) -> Result<Self, String> {
+        let node =
+            std::env::var(variable).map_err(|_| format!("env variable {variable} must be set"))?;
+        let client = Client::new(Config::in_cluster(program).map_err(|error| error.to_string())?);
+        await_service(&client).await;
+        let mut watcher = Watcher::new(client.clone());
+        let nodes = watcher.watch(&NODES, "");
+        watcher.synced().await;
+        let own = nodes
+            .get(&node)
+            .ok_or_else(|| format!("node {node:?} not found"))?;
+        let pod_cidr = Subnet::parse(text(&own, "spec.podCIDR"))
+            .ok_or_else(|| format!("node {node:?} pod cidr not assigned"))?;
+        let mut routes = Routes {
+            node: node.clone(),
+            nodes: nodes.clone(),
+            installed: Vec::new(),
+        };
+        routes.update();
+        tokio::spawn(async move {
+            loop {
+                watcher.changed().await;
+                routes.update();
+            }
+        });
+        Ok(Self {
+            client,
+            node,
+            pod_cidr,
+            nodes,
+        })
+    }
+
+    /// A chain that masquerades the local Pods' traffic, unless it goes to one of `pod_networks`.
+    pub fn masquerade(&self, pod_networks: &[Cidr]) -> Chain {
+        // After kube-proxy, which has a mark to clear.
+        let mut chain = Chain::nat("postrouting", Hook::Postrouting, 110);
+        for network in pod_networks {
+            chain.rule(vec![
+                Statement::InCidr(Field::Destination, *network),
+                Statement::Verdict(Verdict::Return),
+            ]);
+        }
+        chain.rule(vec![
+            Statement::InCidr(Field::Source, self.pod_cidr.into()),
+            Statement::Masquerade,
+        ]);
+        chain
+    }
+}
+
+/// Waits a few seconds for kube-proxy, which starts at the same time. A connection that is opened
+/// before the API's Service works would hang until it times out.
+async fn await_service(client: &Client) {
+    const STEP: Duration = Duration::from_millis(25);
+    let url = client.url();
+    for _ in 0..200 {
+        match timeout(STEP, TcpStream::connect(url.trim_start_matches("https://"))).await {
+            Ok(Ok(_)) => return,
+            _ => sleep(STEP).await,
+        }
+    }
+}
+
+struct Routes {
+    node: String,
+    nodes: Arc<Store>,
+    installed: Vec<(Subnet, Ipv4Addr)>,
+}
+
+impl Routes {
+    /// Writes every route again, so one that was deleted by hand is back after the next heartbeat.
+    fn update(&mut self) {
+        let nodes = self.nodes.all();
+        let others = nodes.iter().filter(|node| name(node) != self.node);
+        let wanted: Vec<_> = others.filter_map(|node| route_to(node)).collect();
+        for (subnet, gateway) in self
+            .installed
+            .iter()
+            .filter(|route| !wanted.contains(route))
+        {
+            go::klog::info(&format!("Subnet removed: {subnet}"));
+            // It may have been deleted by hand.
+            let _ = sandbox::delete_route(*subnet, *gateway);
+        }
+        for route @ (subnet, gateway) in &wanted {
+            match sandbox::replace_route(*subnet, *gateway) {
+                Ok(()) if self.installed.contains(route) => {}
+                Ok(()) => go::klog::info(&format!("Subnet added: {subnet} via {gateway}")),
+                Err(error) => go::klog::error(&format!(
+                    "Error adding route to {subnet} via {gateway}: {}",
+                    go::errno(&error)
+                )),
+            }
+        }
+        self.installed = wanted;
+    }
+}
+
+fn route_to(node: &Value) -> Option<(Subnet, Ipv4Addr)> {
+    let internal = list(node, "status.addresses")
+        .iter()
+        .find(|address| address["type"] == "InternalIP")?;
+    Subnet::parse(text(node, "spec.podCIDR")).zip(text(internal, "address").parse().ok())
+}

@@ -1,0 +1,187 @@
+//! Keeps a table in the kernel up to date.
+
+use std::{collections::BTreeMap, io, time::Duration};
+
+use super::{
+    Chain, Set, Table,
+    encode::{ELEMENTS_PER_MESSAGE, Requests},
+};
+use crate::netfilter::{Messages, Socket};
+
+/// Owns one table, which stays in the kernel when the installer is dropped.
+pub struct Installer {
+    socket: Socket,
+    transaction_bytes: usize,
+    /// `None` if the kernel's state is unknown.
+    installed: Option<Table>,
+    set_count: u32,
+}
+
+impl Installer {
+    /// How often an idle daemon applies its table, to restore it after `nft flush ruleset`.
+    pub const RESYNC_PERIOD: Duration = Duration::from_secs(30);
+
+    /// Fails if the kernel has no netfilter.
+    pub fn new() -> io::Result<Self> {
+        /// The usual `net.core.wmem_max`. Never asking for more makes all hosts behave alike.
+        const SEND_BUFFER_BYTES: usize = 212_992;
+        let socket = Socket::open()?;
+        Ok(Installer {
+            transaction_bytes: socket.reserve(SEND_BUFFER_BYTES)?,
+            socket,
+            installed: None,
+            set_count: 0,
+        })
+    }
+
+    /// Sends the differences from the last table. On the first call, or if the kernel rejects them
+    /// because someone else has changed the table, it replaces the whole table instead.
+    ///
+    /// A change of up to 416 KiB (some 500 Services) is atomic. A larger one takes several
+    /// transactions, in which each chain and element still changes atomically.
+    ///
+    /// Fails with `EPERM` without `CAP_NET_ADMIN`, and with `ENOENT` if the table refers to a
+    /// missing chain or set, or needs an expression that the kernel lacks.
+    pub fn apply(&mut self, table: Table) -> io::Result<()> {
+        let old = self.installed.take();
+        if old.is_none() || self.send(old.as_ref(), &table).is_err() {
+            self.send(None, &table)?;
+        }
+        self.installed = Some(table);
+        Ok(())
+    }
+
+    /// Deletes a table if it exists.
+    pub fn delete(self, table: &'static str) -> io::Result<()> {
+        let mut requests = self.requests(table);
+        requests.delete_table();
+        self.socket.transaction(&requests.messages.0)
+    }
+
+    fn requests(&self, table: &'static str) -> Requests {
+        Requests {
+            table,
+            messages: Messages::default(),
+            set_count: self.set_count,
+        }
+    }
+
+    fn send(&mut self, old: Option<&Table>, new: &Table) -> io::Result<()> {
+        let mut plan = Plan {
+            requests: self.requests(new.name),
+            step_ends: Vec::new(),
+        };
+        if old.is_none() {
+            plan.requests.delete_table();
+            plan.step(&|requests| requests.add_table(new.comment));
+        }
+        if let Some(chain) = old.and_then(|old| old.chains.first()) {
+            plan.step(&|requests| requests.touch_chain(&chain.name));
+        }
+        plan.change(old.unwrap_or(&Table::default()), new)?;
+        self.set_count = plan.requests.set_count;
+        let mut start = 0;
+        for (index, &end) in plan.step_ends.iter().enumerate() {
+            let next = plan.step_ends.get(index + 1);
+            if next.is_none_or(|next| next - start > self.transaction_bytes) {
+                self.socket
+                    .transaction(&plan.requests.messages.0[start..end])?;
+                start = end;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Requests, grouped into steps that must not be split between transactions.
+struct Plan {
+    requests: Requests,
+    step_ends: Vec<usize>,
+}
+
+impl Plan {
+    fn step(&mut self, fill: &dyn Fn(&mut Requests)) {
+        fill(&mut self.requests);
+        self.step_ends.push(self.requests.messages.0.len());
+    }
+
+    /// Creates objects before the references to them, and deletes them afterwards. Fails if the
+    /// definition of a set or base chain differs, which can't be changed in place.
+    fn change(&mut self, old: &Table, new: &Table) -> io::Result<()> {
+        let mut old_sets: BTreeMap<_, _> = old.sets.iter().map(|set| (&set.name, set)).collect();
+        let mut old_chains: BTreeMap<_, _> = old
+            .chains
+            .iter()
+            .map(|chain| (&chain.name, chain))
+            .collect();
+        for set in &new.sets {
+            match old_sets.get(&set.name) {
+                None => self.step(&|requests| requests.add_set(set)),
+                Some(old) if (old.key, old.kind) == (set.key, set.kind) => {}
+                Some(_) => return Err(io::ErrorKind::AlreadyExists.into()),
+            }
+        }
+        for chain in &new.chains {
+            match old_chains.get(&chain.name) {
+                None => self.step(&|requests| requests.add_chain(chain)),
+                Some(old) if old.base == chain.base => {}
+                Some(_) => return Err(io::ErrorKind::AlreadyExists.into()),
+            }
+        }
+        for chain in &new.chains {
+            self.change_rules(old_chains.remove(&chain.name), chain);
+        }
+        for set in &new.sets {
+            self.change_elements(old_sets.remove(&set.name), set);
+        }
+        for name in old_chains.keys() {
+            self.step(&|requests| requests.flush_chain(name));
+        }
+        for name in old_sets.keys() {
+            self.step(&|requests| requests.delete_set(name));
+        }
+        for name in old_chains.keys() {
+            self.step(&|requests| requests.delete_chain(name));
+        }
+        Ok(())
+    }
+
+    fn change_rules(&mut self, old: Option<&Chain>, new: &Chain) {
+        if old.is_some_and(|old| old.rules == new.rules) {
+            return;
+        }
+        self.step(&|requests| {
+            if old.is_some() {
+                requests.flush_chain(&new.name);
+            }
+            for rule in &new.rules {
+                requests.add_rule(&new.name, rule);
+            }
+        });
+    }
+
+    fn change_elements(&mut self, old: Option<&Set>, new: &Set) {
+        let none = BTreeMap::new();
+        let old = old.map_or(&none, |old| &old.elements);
+        if *old == new.elements {
+            return;
+        }
+        let mut added = Vec::new();
+        for (key, element) in &new.elements {
+            match old.get(key) {
+                None => added.push((key, element)),
+                Some(old) if old == element => {}
+                Some(_) => self.step(&|requests| {
+                    requests.delete_element(&new.name, key);
+                    requests.add_elements(&new.name, &[(key, element)]);
+                }),
+            }
+        }
+        for chunk in added.chunks(ELEMENTS_PER_MESSAGE) {
+            self.step(&|requests| requests.add_elements(&new.name, chunk));
+        }
+        for key in old.keys().filter(|key| !new.elements.contains_key(*key)) {
+            self.step(&|requests| requests.delete_element(&new.name, key));
+        }
+    }
+}

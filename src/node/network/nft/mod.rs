@@ -1,0 +1,306 @@
+//! nftables over netlink, for the `ip` family. Describe the whole [`Table`] that you want, and an
+//! [`Installer`] sends the kernel whatever has changed.
+
+pub(crate) mod command;
+mod decompile;
+mod encode;
+mod install;
+mod print;
+mod uapi;
+
+use std::{collections::BTreeMap, fmt, net::Ipv4Addr};
+
+pub use install::Installer;
+
+/// Sets and chains may refer to each other in any order. Their names must be unique.
+#[derive(Default)]
+pub struct Table {
+    pub name: &'static str,
+    /// Empty for none, like all comments. They are truncated to 128 bytes.
+    pub comment: &'static str,
+    pub sets: Vec<Set>,
+    pub chains: Vec<Chain>,
+}
+
+/// A named set or verdict map.
+pub struct Set {
+    pub name: String,
+    pub comment: &'static str,
+    /// The fields that make up a key. Only their types matter.
+    pub key: &'static [Field],
+    pub kind: SetKind,
+    pub elements: BTreeMap<Vec<Value>, Element>,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+pub enum SetKind {
+    Plain,
+    VerdictMap,
+    /// Filled by [`Statement::Update`].
+    Dynamic {
+        timeout_seconds: u32,
+    },
+}
+
+#[derive(Default, PartialEq)]
+pub struct Element {
+    /// `None` unless the set is a verdict map.
+    pub verdict: Option<Verdict>,
+    pub comment: String,
+}
+
+impl Set {
+    pub fn new(name: &str, key: &'static [Field], kind: SetKind) -> Self {
+        Set {
+            name: name.to_owned(),
+            comment: "",
+            key,
+            kind,
+            elements: BTreeMap::new(),
+        }
+    }
+
+    /// Adds a key to a plain set.
+    pub fn insert(&mut self, key: &[Value]) {
+        self.elements.insert(key.to_vec(), Element::default());
+    }
+
+    /// Adds a key to a verdict map, or replaces its verdict.
+    pub fn map(&mut self, key: &[Value], verdict: Verdict, comment: &str) {
+        let (verdict, comment) = (Some(verdict), comment.to_owned());
+        self.elements
+            .insert(key.to_vec(), Element { verdict, comment });
+    }
+}
+
+pub struct Chain {
+    pub name: String,
+    pub comment: &'static str,
+    /// `None` for a chain that is only jumped to.
+    base: Option<Base>,
+    rules: Vec<Rule>,
+}
+
+#[derive(PartialEq)]
+struct Base {
+    kind: &'static str,
+    hook: Hook,
+    priority: i32,
+}
+
+#[derive(PartialEq)]
+struct Rule {
+    statements: Vec<Statement>,
+    comment: String,
+}
+
+impl Chain {
+    /// A regular chain. The kernel limits names to 255 bytes.
+    pub fn new(name: &str) -> Self {
+        Chain {
+            name: name.to_owned(),
+            comment: "",
+            base: None,
+            rules: Vec::new(),
+        }
+    }
+
+    /// A base chain of type `filter` that accepts by default. Lower priorities run first.
+    pub fn filter(name: &str, hook: Hook, priority: i32) -> Self {
+        let base = Some(Base {
+            kind: "filter",
+            hook,
+            priority,
+        });
+        Chain {
+            base,
+            ..Chain::new(name)
+        }
+    }
+
+    /// A base chain of type `nat`.
+    pub fn nat(name: &str, hook: Hook, priority: i32) -> Self {
+        let base = Some(Base {
+            kind: "nat",
+            hook,
+            priority,
+        });
+        Chain {
+            base,
+            ..Chain::new(name)
+        }
+    }
+
+    /// Appends a rule, whose statements run until one doesn't match.
+    pub fn rule(&mut self, statements: Vec<Statement>) {
+        self.commented_rule(statements, "");
+    }
+
+    pub fn commented_rule(&mut self, statements: Vec<Statement>, comment: &str) {
+        let comment = comment.to_owned();
+        self.rules.push(Rule {
+            statements,
+            comment,
+        });
+    }
+}
+
+#[derive(Clone, Copy, PartialEq)]
+pub enum Hook {
+    Prerouting,
+    Input,
+    Forward,
+    Output,
+    Postrouting,
+}
+
+/// A part of a packet.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Field {
+    /// `ip saddr`
+    Source,
+    /// `ip daddr`
+    Destination,
+    /// `meta l4proto`
+    Protocol,
+    /// `th dport`
+    Port,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Value {
+    Address(Ipv4Addr),
+    Protocol(Protocol),
+    Port(u16),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Protocol {
+    Tcp = 6,
+    Udp = 17,
+    Sctp = 132,
+}
+
+impl Protocol {
+    /// Reads the `protocol` of a Kubernetes port, which defaults to TCP.
+    pub fn from_api(name: &str) -> Self {
+        match name {
+            "UDP" => Protocol::Udp,
+            "SCTP" => Protocol::Sctp,
+            _ => Protocol::Tcp,
+        }
+    }
+
+    /// The name in lower case.
+    pub fn name(self) -> &'static str {
+        match self {
+            Protocol::Tcp => "tcp",
+            Protocol::Udp => "udp",
+            Protocol::Sctp => "sctp",
+        }
+    }
+}
+
+#[derive(Clone, PartialEq)]
+pub enum Verdict {
+    Accept,
+    Drop,
+    Return,
+    Jump(String),
+    Goto(String),
+}
+
+/// A match or an action. Each is documented with an example in nft's syntax.
+#[derive(Clone, PartialEq)]
+pub enum Statement {
+    /// `ip saddr 10.0.0.0/8`. The field must be an address.
+    InCidr(Field, Cidr),
+    /// `ip saddr != 10.0.0.0/8`
+    NotInCidr(Field, Cidr),
+    /// `fib saddr type local`. The field must be an address.
+    IsLocal(Field),
+    /// `iifname "cali*"`. Holds the prefix, without the asterisk.
+    InputInterface(&'static str),
+    /// `oifname "cali*"`
+    OutputInterface(&'static str),
+    /// `meta l4proto tcp`
+    Protocol(Protocol),
+    /// `th dport 80-90`, inclusive. Match the protocol first.
+    Ports(u16, u16),
+    /// `ip daddr . th dport @name`
+    InSet(&'static [Field], String),
+    /// `ct state new`
+    New,
+    /// `ct state established,related`
+    Established,
+    /// `ct status dnat`
+    WasDnatted,
+    /// `meta mark & 0x4000 != 0`
+    HasMark(u32),
+    /// `meta mark set meta mark | 0x4000`
+    SetMark(u32),
+    /// `meta mark set meta mark ^ 0x4000`
+    ToggleMark(u32),
+    /// `update @name { ip saddr }`
+    Update(&'static [Field], String),
+    /// `ip daddr vmap @name`
+    VerdictMap(&'static [Field], String),
+    /// `numgen random mod 2 vmap { … }`. The list must not be empty.
+    RandomVerdict(Vec<Verdict>),
+    /// `dnat to 10.0.0.1:80`, or to a random one of several. The list must not be empty.
+    Dnat(Vec<std::net::SocketAddrV4>),
+    /// `masquerade fully-random`
+    Masquerade,
+    /// `reject`, with ICMP port unreachable.
+    Reject,
+    Verdict(Verdict),
+}
+
+/// An IPv4 network.
+#[derive(Clone, Copy, PartialEq)]
+pub struct Cidr {
+    network: Ipv4Addr,
+    prefix: u8,
+}
+
+impl Cidr {
+    /// Parses `10.0.0.0/8`, ignoring host bits. Returns `None` for anything else, including IPv6.
+    pub fn parse(text: &str) -> Option<Self> {
+        sandbox::Subnet::parse(text).map(Cidr::from)
+    }
+
+    /// The network that consists of one address.
+    pub fn host(network: Ipv4Addr) -> Self {
+        Cidr {
+            network,
+            prefix: 32,
+        }
+    }
+
+    pub fn network(self) -> Ipv4Addr {
+        self.network
+    }
+
+    pub fn mask(self) -> Ipv4Addr {
+        (!u32::MAX.unbounded_shr(self.prefix.into())).into()
+    }
+
+    pub fn contains(self, address: Ipv4Addr) -> bool {
+        address & self.mask() == self.network
+    }
+}
+
+impl From<sandbox::Subnet> for Cidr {
+    fn from(subnet: sandbox::Subnet) -> Self {
+        Cidr {
+            network: subnet.host(0),
+            prefix: subnet.prefix,
+        }
+    }
+}
+
+impl fmt::Display for Cidr {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.network, self.prefix)
+    }
+}

@@ -1,0 +1,227 @@
+//! `kube-proxy`. After every change to Services or EndpointSlices it computes the node's whole
+//! nftables table, and the [`Installer`] sends the differences.
+
+mod config;
+pub(crate) mod conntrack;
+mod health;
+mod rules;
+mod services;
+
+use std::{
+    ffi::OsString,
+    io,
+    net::Ipv4Addr,
+    process::ExitCode,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use go::klog;
+use kube_api::{
+    flags::Flags,
+    object::{list, text},
+    resources::{ENDPOINT_SLICES, NODES, SERVICES},
+};
+use kube_client::{Client, Store};
+use serde_json::Value;
+
+use crate::{
+    daemon::{Watcher, local_addresses},
+    nft::{Cidr, Installer},
+};
+use config::Config;
+use health::Health;
+
+const NAME: &str = "kube-proxy";
+const RETRY_PERIOD: Duration = Duration::from_secs(30);
+
+/// The applet `kube-proxy`.
+pub fn run(args: Vec<OsString>) -> ExitCode {
+    let runtime = &mut tokio::runtime::Builder::new_current_thread();
+    component::run_on(runtime, NAME, args, config::FLAGS, |flags| {
+        Box::pin(async move {
+            tokio::select! {
+                result = serve(&flags) => result,
+                () = component::terminated() => Ok(()),
+            }
+        })
+    })
+}
+
+async fn serve(flags: &Flags) -> Result<(), String> {
+    let config = Config::load(flags)?;
+    if flags.switch("cleanup", false) {
+        return Installer::new()
+            .and_then(|installer| installer.delete(rules::TABLE))
+            .map_err(|error| {
+                format!(
+                    "encountered an error while tearing down rules: {}",
+                    go::errno(&error)
+                )
+            });
+    }
+    let verbose = flags
+        .get("v")
+        .is_some_and(|level| !matches!(level, "0" | "1"));
+    let mut proxy = Proxy::start(config)
+        .await
+        .inspect_err(|error| klog::error_s("Error running ProxyServer", &[("err", error)]))?;
+    loop {
+        let start = Instant::now();
+        if let Err(error) = proxy.sync() {
+            klog::error_s("nftables sync failed", &[("err", &go::errno(&error))]);
+            klog::info_s(
+                "Sync failed",
+                &[("retryingTime", &format!("{RETRY_PERIOD:?}"))],
+            );
+            proxy.health.sync_failed();
+            let _ = tokio::time::timeout(RETRY_PERIOD, proxy.watcher.changed()).await;
+            continue;
+        }
+        let elapsed = start.elapsed();
+        if verbose {
+            klog::info_s(
+                "SyncProxyRules complete",
+                &[("ipFamily", "IPv4"), ("elapsed", &format!("{elapsed:?}"))],
+            );
+        }
+        // Batches a burst of changes, without the full second of `minSyncPeriod`.
+        tokio::time::sleep(elapsed).await;
+        let _ = tokio::time::timeout(Installer::RESYNC_PERIOD, proxy.watcher.changed()).await;
+    }
+}
+
+fn connect(kubeconfig: &str) -> Result<Client, String> {
+    if kubeconfig.is_empty() {
+        let message = "Neither kubeconfig file nor master URL was specified, falling back to \
+            in-cluster config";
+        klog::info_s(message, &[]);
+        return kube_client::Config::in_cluster(NAME)
+            .map(Client::new)
+            .map_err(|error| error.to_string());
+    }
+    std::fs::metadata(kubeconfig)
+        .map_err(|error| format!("stat {kubeconfig}: {}", go::errno(&error)))?;
+    Client::from_kubeconfig(kubeconfig.as_ref(), NAME)
+}
+
+fn node_ip(node: &Value) -> Option<Ipv4Addr> {
+    let mut addresses = list(node, "status.addresses").iter();
+    addresses.find_map(|address| text(address, "address").parse().ok())
+}
+
+struct Proxy {
+    config: Config,
+    watcher: Watcher,
+    nodes: Arc<Store>,
+    services: Arc<Store>,
+    slices: Arc<Store>,
+    installer: Installer,
+    conntrack: conntrack::Cleaner,
+    health: Health,
+}
+
+impl Proxy {
+    /// Returns once the caches are filled. Until then, the previous process's rules stay in place.
+    async fn start(config: Config) -> Result<Self, String> {
+        let mut watcher = Watcher::new(connect(&config.kubeconfig)?);
+        let name =
+            percent_encoding::utf8_percent_encode(&config.node, percent_encoding::NON_ALPHANUMERIC);
+        let nodes = watcher.watch(&NODES, &format!("fieldSelector=metadata.name%3D{name}"));
+        watcher.synced().await;
+        match nodes.get(&config.node).as_deref().and_then(node_ip) {
+            Some(ip) => klog::info(&format!(
+                r#""Successfully retrieved NodeIPs" NodeIPs=["{ip}"]"#
+            )),
+            None => {
+                let message = "Can't determine this node's IP, assuming loopback; if this is \
+                    incorrect, please set the --bind-address flag";
+                klog::info_s(message, &[]);
+            }
+        }
+        klog::info_s(
+            "kube-proxy running in single-stack mode",
+            &[("ipFamily", "IPv4")],
+        );
+        if config.mode != "nftables" {
+            let message = "kubedrill implements every proxy mode with nftables";
+            klog::info_s(message, &[("mode", &config.mode)]);
+        }
+        klog::info_s("Using nftables Proxier", &[]);
+        let installer = Installer::new().map_err(|error| {
+            format!(
+                "unable to create proxier: could not use nftables: {}",
+                go::errno(&error)
+            )
+        })?;
+        klog::info_s(
+            "Version info",
+            &[("version", &component::version().to_string())],
+        );
+        let health = Health::start(&config);
+        klog::info_s("Starting service config controller", &[]);
+        let services = watcher.watch(
+            &SERVICES,
+            "labelSelector=%21service.kubernetes.io%2Fservice-proxy-name",
+        );
+        klog::info_s("Starting endpoint slice config controller", &[]);
+        let slices = watcher.watch(&ENDPOINT_SLICES, "");
+        watcher.synced().await;
+        klog::info_s("Caches are synced", &[]);
+        Ok(Proxy {
+            config,
+            watcher,
+            nodes,
+            services,
+            slices,
+            installer,
+            conntrack: conntrack::Cleaner::default(),
+            health,
+        })
+    }
+
+    fn sync(&mut self) -> io::Result<()> {
+        let node = self.nodes.get(&self.config.node).unwrap_or_else(|| {
+            Arc::new(serde_json::json!({"metadata": {"name": self.config.node}}))
+        });
+        let settings = self.settings(&node)?;
+        let ports = services::service_ports(&self.services.all(), &self.slices.all(), &node);
+        self.installer.apply(rules::table(&ports, &settings))?;
+        if let Err(error) = self.conntrack.clean(&ports, &settings.node_port_ips) {
+            klog::error_s(
+                "Failed to clear all conntrack entries",
+                &[("err", &go::errno(&error))],
+            );
+        }
+        self.health.synced(&ports);
+        Ok(())
+    }
+
+    fn settings(&self, node: &Value) -> io::Result<rules::Settings> {
+        let config = &self.config;
+        let node_ip = node_ip(node).unwrap_or(Ipv4Addr::LOCALHOST);
+        let is_selected = |ip| {
+            let selects = |range: &String| match range.as_str() {
+                "all" => true,
+                "primary" => ip == node_ip,
+                range => Cidr::parse(range).is_some_and(|range| range.contains(ip)),
+            };
+            match &config.node_port_addresses[..] {
+                [] => ip == node_ip,
+                ranges => ranges.iter().any(selects),
+            }
+        };
+        let mut node_port_ips = local_addresses()?;
+        node_port_ips.retain(|ip| !ip.is_loopback() && is_selected(*ip));
+        Ok(rules::Settings {
+            node_ip,
+            node_port_ips,
+            pod_cidr: match config.detect_local_mode.as_str() {
+                "NodeCIDR" => Cidr::parse(text(node, "spec.podCIDR")),
+                _ => config.cluster_cidr,
+            },
+            masquerade_all: config.masquerade_all,
+            masquerade_mark: config.masquerade_mark,
+        })
+    }
+}

@@ -1,0 +1,90 @@
+//! The name server at the nodes' gateway, which stands in for a site's resolver. It knows the nodes
+//! and a few public names, and never asks anyone else.
+
+use std::io::{self, Read as _, Write as _};
+use std::net::{Ipv4Addr, TcpListener, UdpSocket};
+use std::os::fd::AsFd as _;
+use std::time::Duration;
+
+use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+use nix::sched::CloneFlags;
+use simple_dns::rdata::RData;
+use simple_dns::{CLASS, Name, Packet, PacketFlag, RCODE, ResourceRecord};
+
+use crate::{spec::FabricSpec, sys};
+
+/// Their addresses are reserved for documentation (RFC 5737), and have no route.
+const PUBLIC_HOSTS: [(&str, Ipv4Addr); 3] = [
+    ("example.com", Ipv4Addr::new(203, 0, 113, 10)),
+    ("www.example.com", Ipv4Addr::new(203, 0, 113, 10)),
+    ("kubernetes.io", Ipv4Addr::new(203, 0, 113, 20)),
+];
+const TTL_SECS: u32 = 300;
+/// How long a silent TCP client holds up the others.
+const TCP_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Serves in a child process, because the fabric's own blocks while a node reboots.
+pub(super) fn start(spec: &FabricSpec) -> io::Result<()> {
+    let address = (spec.subnet.gateway(), 53);
+    let (socket, listener) = (UdpSocket::bind(address)?, TcpListener::bind(address)?);
+    socket.set_nonblocking(true)?;
+    listener.set_nonblocking(true)?;
+    if sys::fork_into(CloneFlags::empty())?.is_some() {
+        return Ok(());
+    }
+    let nodes = spec
+        .nodes
+        .iter()
+        .map(|node| (node.name.as_str(), node.address));
+    let hosts: Vec<_> = nodes.chain(PUBLIC_HOSTS).collect();
+    loop {
+        let mut fds =
+            [socket.as_fd(), listener.as_fd()].map(|fd| PollFd::new(fd, PollFlags::POLLIN));
+        let _ = poll(&mut fds, PollTimeout::NONE);
+        let mut buffer = [0; 1500];
+        if let Ok((size, client)) = socket.recv_from(&mut buffer)
+            && let Some(reply) = answer(&hosts, &buffer[..size])
+        {
+            let _ = socket.send_to(&reply, client);
+        }
+        let _ = serve_connection(&hosts, &listener);
+    }
+}
+
+/// Answers one query.
+fn serve_connection(hosts: &[(&str, Ipv4Addr)], listener: &TcpListener) -> io::Result<()> {
+    let (mut stream, mut length) = (listener.accept()?.0, [0; 2]);
+    stream.set_read_timeout(Some(TCP_TIMEOUT))?;
+    stream.read_exact(&mut length)?;
+    let mut query = vec![0; u16::from_be_bytes(length).into()];
+    stream.read_exact(&mut query)?;
+    let reply = answer(hosts, &query).ok_or(io::ErrorKind::InvalidData)?;
+    stream.write_all(&[&(reply.len() as u16).to_be_bytes(), &reply[..]].concat())
+}
+
+fn answer(hosts: &[(&str, Ipv4Addr)], bytes: &[u8]) -> Option<Vec<u8>> {
+    let query = Packet::parse(bytes)
+        .ok()
+        .filter(|query| !query.has_flags(PacketFlag::RESPONSE))?;
+    let question = query.questions.first()?;
+    let name = question.qname.to_string().to_ascii_lowercase();
+    let data = hosts.iter().find_map(|&(host, ip)| {
+        let reversed = Ipv4Addr::from(ip.to_bits().swap_bytes());
+        match name == format!("{reversed}.in-addr.arpa") {
+            true => Some(RData::PTR(Name::new_unchecked(host).into())),
+            false => (name == host).then(|| RData::A(ip.into())),
+        }
+    });
+    let mut reply = Packet::new_reply(query.id());
+    reply.set_flags(PacketFlag::RECURSION_DESIRED | PacketFlag::RECURSION_AVAILABLE);
+    reply.questions.push(question.clone());
+    if data.is_none() && !name.is_empty() {
+        *reply.rcode_mut() = RCODE::NameError;
+    }
+    let record =
+        data.map(|data| ResourceRecord::new(question.qname.clone(), CLASS::IN, TTL_SECS, data));
+    reply
+        .answers
+        .extend(record.filter(|record| record.match_qtype(question.qtype)));
+    reply.build_bytes_vec().ok()
+}
