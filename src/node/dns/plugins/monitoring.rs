@@ -31,7 +31,7 @@ pub fn version() -> String {
             .trim_start_matches('v')
             .into()
     };
-    std::env::var("KUBEDRILL_COREDNS_VERSION").unwrap_or_else(default)
+    std::env::var("COREDNS_VERSION").unwrap_or_else(default)
 }
 
 fn address(directive: &Directive, default: &str) -> Result<String> {
