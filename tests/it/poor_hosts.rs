@@ -90,8 +90,11 @@ fn a_disk_that_fills_up_is_no_wrong_answer() {
 #[ignore = "needs python3"]
 fn only_network_labs_need_nftables() {
     let call = nix::libc::SYS_socket;
-    let trouble =
-        format!(r#"exec python3 tests/it/poor_hosts/without_netfilter.py {call} "$0" "$@""#);
+    let script = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/it/poor_hosts/without_netfilter.py"
+    );
+    let trouble = format!(r#"exec python3 '{script}' {call} "$0" "$@""#);
     let doctor = after(&trouble, &["doctor"], "").expect(0).stdout;
     assert!(
         doctor.contains("limited  kernel") && doctor.contains("CONFIG_NF_TABLES"),
