@@ -6,9 +6,12 @@
 use std::{
     fs,
     io::{self, BufRead, BufReader, IsTerminal, Write},
-    os::unix::{
-        fs::PermissionsExt,
-        net::{UnixListener, UnixStream},
+    os::{
+        fd::{AsFd, AsRawFd},
+        unix::{
+            fs::PermissionsExt,
+            net::{UnixListener, UnixStream},
+        },
     },
     path::Path,
     sync::{
@@ -20,6 +23,7 @@ use std::{
 
 use grade::{Report, TaskReport};
 use lab_format::{Lab, model::Task};
+use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -140,7 +144,6 @@ impl Wishes {
 
 /// A path to `name` through `/proc/self/fd`, which always fits the length limit for socket paths.
 fn short(dir: &fs::File, name: &str) -> std::path::PathBuf {
-    use std::os::fd::AsRawFd;
     Path::new("/proc/self/fd")
         .join(dir.as_raw_fd().to_string())
         .join(name)
@@ -182,13 +185,19 @@ pub fn listen(socket: &Path) -> Result<UnixListener, Error> {
     Ok(listener)
 }
 
-/// Serves requests until `done` is set. An error ends only its own connection.
-pub fn serve(listener: &UnixListener, stage: &Stage, wishes: &Wishes, done: &AtomicBool) {
-    while !done.load(Ordering::SeqCst) {
+/// Serves requests until the other end of `done` is closed. An error ends only its own connection.
+pub fn serve(listener: &UnixListener, stage: &Stage, wishes: &Wishes, done: &io::PipeReader) {
+    loop {
+        let mut ends =
+            [done.as_fd(), listener.as_fd()].map(|fd| PollFd::new(fd, PollFlags::POLLIN));
+        if poll(&mut ends, PollTimeout::NONE).is_ok() && ends[0].any() == Some(true) {
+            return;
+        }
         match listener.accept() {
             Ok((stream, _)) => {
                 let _ = answer(stream, stage, wishes);
             }
+            // Don't spin while there are no file descriptors left.
             Err(_) => std::thread::sleep(Duration::from_millis(5)),
         }
     }

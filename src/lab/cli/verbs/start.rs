@@ -3,7 +3,7 @@
 use std::{
     io::{self, IsTerminal, Write},
     process::Child,
-    sync::atomic::{AtomicBool, Ordering},
+    sync::atomic::Ordering,
     time::Duration,
 };
 
@@ -180,13 +180,16 @@ pub(super) fn serving<T>(
     work: impl FnOnce() -> Result<T, Error>,
 ) -> Result<T, Error> {
     let listener = serve::listen(&stage.session.socket())?;
-    let done = AtomicBool::new(false);
+    let (done, working) = io::pipe().map_err(|source| Error::Io {
+        what: "listen on",
+        path: stage.session.socket(),
+        source,
+    })?;
     // The nodes die with the thread that spawned them, so `work` stays on this thread.
     std::thread::scope(|scope| {
         scope.spawn(|| serve::serve(&listener, stage, wishes, &done));
-        let result = work();
-        done.store(true, Ordering::SeqCst);
-        result
+        let _working = working;
+        work()
     })
 }
 
