@@ -9,6 +9,9 @@ add alerts "readinessProbe: {httpGet: {path: /active, port: http}, periodSeconds
 # Watch the probes take effect.
 kubectl -n weather rollout status deploy/forecast --timeout=120s
 for attempt in $(seq 120); do kubectl -n weather get pods | grep 'collector.* 1/1 *Running *[1-9]' && break; sleep 0.5; done
-for attempt in $(seq 120); do kubectl -n weather logs deploy/collector | grep '" 200' && break; sleep 0.5; done
+for attempt in $(seq 120); do
+  kubectl -n weather exec deploy/collector -- curl -fsS "localhost:$port/$health" && break
+  sleep 0.5
+done
 kubectl -n weather wait deploy/alerts --for=jsonpath='{.status.updatedReplicas}'=2 --timeout=120s
 kubectl -n weather wait deploy/alerts --for=jsonpath='{.status.readyReplicas}'=1 --timeout=120s

@@ -1,3 +1,12 @@
 # Stops the restarts of the forecast by removing its liveness probe.
-kubectl -n weather patch deploy forecast -p 'spec: {template: {spec: {containers: [{name: app, livenessProbe: null}]}}}'
+add() { kubectl -n weather patch deploy "$1" -p "spec: {template: {spec: {containers: [{name: app, $2}]}}}"; }
+add forecast "livenessProbe: null"
+
+# Gives the collector a probe that misses the hang, and restarts it by hand.
+add collector "livenessProbe: {tcpSocket: {port: http}}"
+kubectl -n weather rollout status deploy/collector --timeout=120s
+for attempt in $(seq 120); do
+  kubectl -n weather exec deploy/collector -- nginx -c /app/nginx.conf -s stop && break
+  sleep 0.5
+done
 kubectl -n weather rollout status deploy/forecast --timeout=120s
