@@ -4,7 +4,10 @@ use std::fmt::Write;
 
 use grade::{Paper, paper::ItemReport, verdict::points};
 
-use super::grades::{findings, verdict};
+use super::{
+    grades::{findings, verdict},
+    tasks::LISTED_LABS,
+};
 use crate::{
     fit::{Part, fit, gist},
     page::Page,
@@ -46,7 +49,11 @@ pub fn paper(paper: &Paper, page: Page) -> String {
         Part::cut(competencies, "  …"),
         Part::whole(end),
     ];
-    fit(parts, page)
+    // Let a long list of labs scroll away instead of displacing the competencies.
+    match paper.items.len() > LISTED_LABS {
+        true => fit(parts, page.whole()),
+        false => fit(parts, page),
+    }
 }
 
 fn is_weak(item: &ItemReport) -> bool {
@@ -115,5 +122,29 @@ fn result(paper: &Paper, page: Page) -> String {
             page.paint.yellow(&page.hang("", "", &words))
         }
         (false, false) => page.paint.bold(&format!("Not passed: {score}")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+    use crate::paint::Paint;
+
+    #[test]
+    fn the_grade_of_a_long_exam_keeps_its_competencies() {
+        let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../labs/packs/cka.toml");
+        let pack = grade::load_pack(&file).expect("a pack");
+        let grade = Paper::new(&pack, 1, 0, vec![None; pack.items.len()]);
+        let page = Page {
+            paint: Paint { on: false },
+            columns: Some(80),
+            rows: Some(24),
+        };
+        let text = paper(&grade, page);
+        for item in &pack.items {
+            assert!(text.contains(&item.competency), "{text}");
+        }
     }
 }

@@ -12,6 +12,9 @@ use crate::{
     page::Page,
 };
 
+/// The most labs of an exam that leave room for other things on a screen, at one per line.
+pub const LISTED_LABS: usize = 9;
+
 /// A student's progress in a lab.
 #[derive(Debug, Clone, Default)]
 pub struct Pace {
@@ -71,7 +74,7 @@ impl Asked<'_> {
                 Part::whole(self.heading()),
                 Part::cut(self.intro(), rest),
                 Part::whole(self.table()),
-                Part::whole(self.labs()),
+                Part::whole(self.labs_in_brief()),
                 Part::whole(self.page.paint.dim(&self.page.text("", words))),
             ],
             self.page,
@@ -220,6 +223,24 @@ impl Asked<'_> {
         text
     }
 
+    /// The same, but a long exam gets only the numbers of the labs that are left.
+    fn labs_in_brief(&self) -> String {
+        let Some(clock) = self.clock.filter(|clock| clock.labs.len() > LISTED_LABS) else {
+            return self.labs();
+        };
+        let mut words = String::new();
+        for (state, label) in [(State::Skipped, "Skipped"), (State::ToCome, "To come")] {
+            let places = (1..).zip(&clock.labs);
+            let places = places.filter(|(_, place)| place.state == state);
+            let numbers: Vec<String> = places.map(|(at, _)| format!("{at}")).collect();
+            if !numbers.is_empty() {
+                let _ = write!(words, "{label}: {}. ", numbers.join(", "));
+            }
+        }
+        self.page
+            .hang("", "", &(words + "`task all` lists all labs."))
+    }
+
     fn lab_of_exam(&self, at: usize, place: &Place) -> String {
         let state = match place.state {
             State::Here => "here",
@@ -282,8 +303,8 @@ mod tests {
         }
     }
 
-    /// An exam of nine labs.
-    fn clock() -> Clock {
+    /// An exam with this many labs.
+    fn clock(labs: usize) -> Clock {
         let place = |at: usize| Place {
             lab: format!("lab-{at}"),
             title: "A lab whose title is as long as titles are, or a word longer".into(),
@@ -291,7 +312,7 @@ mod tests {
             state: [State::Done, State::Here, State::Skipped, State::ToCome][at.min(3)],
         };
         let ends = Instant::now() + Duration::from_secs(5400);
-        Clock::new((0..9).map(place).collect(), 1, ends, false)
+        Clock::new((0..labs).map(place).collect(), 1, ends, false)
     }
 
     /// Panics if `text` doesn't fit above the prompt, or has a long line that could be wrapped.
@@ -309,10 +330,10 @@ mod tests {
     fn the_first_screen_of_every_lab_is_in_view() {
         let all = labs();
         assert!(all.len() > 60);
-        let clock = clock();
+        let (short, long) = (clock(LISTED_LABS), clock(20));
         for (lab, clock) in all
             .iter()
-            .flat_map(|lab| [(lab, None), (lab, Some(&clock))])
+            .flat_map(|lab| [(lab, None), (lab, Some(&short)), (lab, Some(&long))])
         {
             let asked = |page| Asked {
                 lab,
@@ -341,6 +362,8 @@ mod tests {
             for task in &lab.tasks {
                 assert!(overview.contains(&format!("  {} ", task.id)), "{overview}");
             }
+            let is_long = clock.is_some_and(|clock| clock.labs.len() > LISTED_LABS);
+            assert_eq!(overview.contains("Skipped: 3. To come: 4, 5, "), is_long);
             // Without a terminal, everything is shown.
             let whole = asked(page.whole()).opening();
             assert!(
