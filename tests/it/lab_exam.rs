@@ -365,5 +365,5 @@ fn the_packs_of_this_repository_fit_their_labs() {
     let rows: Value = serde_json::from_str(&listed.stdout).expect("JSON");
     let exams = rows.as_array().expect("a list").iter();
     let exams: Vec<_> = exams.filter(|row| row["kind"] == "exam").collect();
-    assert_eq!(exams.len(), 3, "{listed:?}");
+    assert_eq!(exams.len(), 4, "{listed:?}");
 }
