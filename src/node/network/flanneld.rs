@@ -34,16 +34,14 @@ async fn serve(args: Vec<OsString>) -> Result<(), String> {
             agent.node
         )));
     }
-    let mut table = Table {
+    let table = || Table {
         name: "flannel-ipv4",
+        chains: Vec::from_iter(masquerades.then(|| agent.masquerade(&[network.into()]))),
         ..Table::default()
     };
-    table
-        .chains
-        .extend(masquerades.then(|| agent.masquerade(&[network.into()])));
-    Installer::new()
-        .and_then(|mut installer| installer.apply(table))
-        .map_err(|error| format!("Failed to setup masq rules, {}", go::errno(&error)))?;
+    let no_rules = |error| format!("Failed to setup masq rules, {}", go::errno(&error));
+    let mut installer = Installer::new().map_err(no_rules)?;
+    installer.apply(table()).map_err(no_rules)?;
     let variables = format!(
         "FLANNEL_NETWORK={network}\nFLANNEL_SUBNET={}/{}\nFLANNEL_MTU=1500\nFLANNEL_IPMASQ={masquerades}\n",
         subnet.gateway(),
@@ -55,7 +53,10 @@ async fn serve(args: Vec<OsString>) -> Result<(), String> {
         .map_err(|error| format!("Failed to write subnet file: {}", go::errno(&error)))?;
     go::klog::info(&format!("Wrote subnet file to {SUBNET_FILE}"));
     go::klog::info("Running backend.");
-    std::future::pending().await
+    loop {
+        tokio::time::sleep(Installer::RESYNC_PERIOD).await;
+        installer.apply(table()).map_err(no_rules)?;
+    }
 }
 
 /// Returns whether to masquerade.

@@ -5,6 +5,7 @@ use std::{ffi::OsString, io, process::ExitCode};
 use nix::errno::Errno;
 
 use super::{
+    install::generation,
     print::{self, FAMILIES, Selection},
     uapi::*,
 };
@@ -58,17 +59,10 @@ pub fn output(line: &str) -> Result<String, String> {
     let socket = Socket::open()
         .map_err(|error| format!("Unable to initialize Netlink socket: {}", describe(&error)))?;
     // A listing takes many requests, and kube-proxy may change the rules in between.
-    let generation = || {
-        socket
-            .dump(message::GET_GENERATION, 0, &|_| {})
-            .ok()?
-            .first()
-            .map(|reply| reply.at(GENERATION).number())
-    };
     loop {
-        let before = generation();
+        let before = generation(&socket);
         let result = command.run(&socket, &selection);
-        if command.verb != "list" || generation() == before {
+        if command.verb != "list" || generation(&socket) == before {
             return result;
         }
     }

@@ -54,11 +54,6 @@ impl Requests {
         });
     }
 
-    /// Changes nothing, but fails if the table is gone.
-    pub fn touch_chain(&mut self, name: &str) {
-        self.push(message::NEW_CHAIN, 0, &|out| out.text(chain::NAME, name));
-    }
-
     pub fn flush_chain(&mut self, name: &str) {
         self.push(message::DELETE_RULE, 0, &|out| out.text(rule::CHAIN, name));
     }

@@ -5,8 +5,15 @@ use std::{collections::BTreeMap, io, time::Duration};
 use super::{
     Chain, Set, Table,
     encode::{ELEMENTS_PER_MESSAGE, Requests},
+    uapi::{GENERATION, TABLE, elements, message},
 };
-use crate::netfilter::{Messages, Socket};
+use crate::netfilter::{IPV4, Messages, Socket};
+
+/// A number that grows by one with each transaction in the network namespace.
+pub(super) fn generation(socket: &Socket) -> Option<u32> {
+    let replies = socket.dump(message::GET_GENERATION, 0, &|_| {}).ok()?;
+    Some(replies.first()?.at(GENERATION).number())
+}
 
 /// Owns one table, which stays in the kernel when the installer is dropped.
 pub struct Installer {
@@ -14,11 +21,13 @@ pub struct Installer {
     transaction_bytes: usize,
     /// `None` if the kernel's state is unknown.
     installed: Option<Table>,
+    /// The kernel's generation, unless someone else has changed any table since the last check.
+    generation: u32,
     set_count: u32,
 }
 
 impl Installer {
-    /// How often an idle daemon applies its table, to restore it after `nft flush ruleset`.
+    /// How often an idle daemon applies its table, to restore what someone has deleted.
     pub const RESYNC_PERIOD: Duration = Duration::from_secs(30);
 
     /// Fails if the kernel has no netfilter.
@@ -30,12 +39,13 @@ impl Installer {
             transaction_bytes: socket.reserve(SEND_BUFFER_BYTES)?,
             socket,
             installed: None,
+            generation: 0,
             set_count: 0,
         })
     }
 
-    /// Sends the differences from the last table. On the first call, or if the kernel rejects them
-    /// because someone else has changed the table, it replaces the whole table instead.
+    /// Sends the differences from the last table. On the first call, or if someone else has changed
+    /// the table, it replaces the whole table instead.
     ///
     /// A change of up to 416 KiB (some 500 Services) is atomic. A larger one takes several
     /// transactions, in which each chain and element still changes atomically.
@@ -43,12 +53,34 @@ impl Installer {
     /// Fails with `EPERM` without `CAP_NET_ADMIN`, and with `ENOENT` if the table refers to a
     /// missing chain or set, or needs an expression that the kernel lacks.
     pub fn apply(&mut self, table: Table) -> io::Result<()> {
+        let now = generation(&self.socket);
+        let is_untouched = now == Some(self.generation);
+        self.generation = now.unwrap_or_default();
         let old = self.installed.take();
+        let old = old.filter(|old| is_untouched || self.is_intact(old));
         if old.is_none() || self.send(old.as_ref(), &table).is_err() {
             self.send(None, &table)?;
         }
         self.installed = Some(table);
         Ok(())
+    }
+
+    /// Whether the kernel has as many rules as the table, and none of its sets has been emptied.
+    /// Elements aren't counted, because a listing is inexact while the kernel resizes their set.
+    fn is_intact(&self, table: &Table) -> bool {
+        let has_elements = |set: &Set| {
+            let replies = self.socket.dump(message::GET_ELEMENTS, IPV4, &|out| {
+                out.text(TABLE, table.name);
+                out.text(elements::SET, &set.name);
+            });
+            replies.is_ok_and(|all| all.iter().any(|reply| reply.at(elements::LIST).exists()))
+        };
+        let wanted: usize = table.chains.iter().map(|chain| chain.rules.len()).sum();
+        let rules = self
+            .socket
+            .dump(message::GET_RULE, IPV4, &|out| out.text(TABLE, table.name));
+        let mut filled = table.sets.iter().filter(|set| !set.elements.is_empty());
+        rules.is_ok_and(|rules| rules.len() == wanted) && filled.all(has_elements)
     }
 
     /// Deletes a table if it exists.
@@ -75,9 +107,6 @@ impl Installer {
             plan.requests.delete_table();
             plan.step(&|requests| requests.add_table(new.comment));
         }
-        if let Some(chain) = old.and_then(|old| old.chains.first()) {
-            plan.step(&|requests| requests.touch_chain(&chain.name));
-        }
         plan.change(old.unwrap_or(&Table::default()), new)?;
         self.set_count = plan.requests.set_count;
         let mut start = 0;
@@ -86,6 +115,7 @@ impl Installer {
             if next.is_none_or(|next| next - start > self.transaction_bytes) {
                 self.socket
                     .transaction(&plan.requests.messages.0[start..end])?;
+                self.generation = self.generation.wrapping_add(1);
                 start = end;
             }
         }
