@@ -120,6 +120,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "kube/component",
             "kube/streaming",
             "node/cri",
+            "node/depot",
             "node/sandbox",
         ],
     ),

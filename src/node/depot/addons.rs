@@ -7,11 +7,31 @@ pub struct Manifest {
     /// Where its project publishes it, without `https://`. `*` stands for any one path segment,
     /// such as a version. Empty if it can't be downloaded.
     pub urls: &'static [&'static str],
-    /// YAML. Without URLs, it may use the placeholders of `lab/format/provision/addons.rs`.
+    /// YAML. Without URLs, it may use the placeholders that [`Manifest::render`] fills in.
     pub text: &'static str,
     /// A shell condition that holds once the add-on works; empty if a finished rollout is enough.
     /// It runs on a control plane, with the nodes' addresses in `$NODE_IPS`.
     pub ready: &'static str,
+}
+
+/// What kubeadm's add-ons need to know about their cluster.
+pub struct Settings<'a> {
+    pub version: &'a str,
+    pub coredns_version: &'a str,
+    /// A URL.
+    pub api_server: &'a str,
+    pub pod_subnet: &'a str,
+}
+
+impl Manifest {
+    /// The text without placeholders.
+    pub fn render(&self, settings: &Settings<'_>) -> String {
+        self.text
+            .replace("@VERSION@", settings.version)
+            .replace("@COREDNS_VERSION@", settings.coredns_version)
+            .replace("@API_SERVER@", settings.api_server)
+            .replace("@POD_SUBNET@", settings.pod_subnet)
+    }
 }
 
 /// All manifests, in the order in which they are installed.
@@ -67,13 +87,17 @@ pub const MANIFESTS: &[Manifest] = &[
         addon: "ingress-nginx",
         urls: &[
             "raw.githubusercontent.com/kubernetes/ingress-nginx/*/deploy/static/provider/cloud/deploy.yaml",
+            "raw.githubusercontent.com/kubernetes/ingress-nginx/*/deploy/static/provider/baremetal/deploy.yaml",
         ],
         text: include_str!("addons/ingress-nginx.yaml"),
         ready: "",
     },
     Manifest {
         addon: "gateway",
-        urls: &["github.com/kubernetes-sigs/gateway-api/releases/download/*/standard-install.yaml"],
+        urls: &[
+            "github.com/kubernetes-sigs/gateway-api/releases/download/*/standard-install.yaml",
+            "github.com/kubernetes-sigs/gateway-api/releases/latest/download/standard-install.yaml",
+        ],
         text: include_str!("addons/gateway-api.yaml"),
         ready: "",
     },

@@ -54,6 +54,11 @@ pub fn look_up(url: &str, machine: &str) -> Answer {
             note: "this manifest is served by the lab, and is the same for every version".into(),
         });
     }
+    if url.starts_with("https://raw.githubusercontent.com/projectcalico/calico/") {
+        return Answer::Refused(
+            "kubedrill's Calico has no operator; install it with manifests/calico.yaml".into(),
+        );
+    }
     let served = BASES
         .iter()
         .find_map(|(base, redirected)| Some((url.strip_prefix(base)?, *redirected)));

@@ -1,5 +1,6 @@
 //! The applet `kubeadm`: the commands for an existing cluster. It can't create one.
 
+mod addon;
 mod cluster;
 mod expiration;
 mod help;
@@ -76,6 +77,11 @@ fn answer(words: &[String]) -> Result<String, String> {
             images::list(line.kubernetes_version.as_deref(), &line.output)
         }
         ["config", "images", other, ..] => Err(refusal(&format!("config images {other}"))),
+        ["init", "phase", "addon"] => Ok(help::of(&plain)),
+        ["init", "phase", "addon", name, ref rest @ ..] => {
+            known().and_then(|()| nothing(rest, &format!("init phase addon {name}")))?;
+            addon::install(name, &line)
+        }
         [command, ..] if COMMANDS.contains(&command) => {
             let shown: Vec<&str> = plain.iter().copied().take(2).collect();
             Err(refusal(&shown.join(" ")))
@@ -101,7 +107,8 @@ fn nothing(words: &[&str], command: &str) -> Result<(), String> {
 fn refusal(what: &str) -> String {
     format!(
         "kubeadm {what} is not part of kubedrill: the lab has already set up its cluster. \
-         Supported: version, certs check-expiration, certs renew, config images list"
+         Supported: version, certs check-expiration, certs renew, config images list, \
+         init phase addon"
     )
 }
 

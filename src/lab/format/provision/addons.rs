@@ -2,7 +2,7 @@
 
 use std::net::Ipv4Addr;
 
-use depot::addons::{MANIFESTS, Manifest};
+use depot::addons::{MANIFESTS, Manifest, Settings};
 
 use super::POD_SUBNET;
 use crate::cluster::{Cluster, Network};
@@ -32,12 +32,12 @@ fn is_chosen(manifest: &Manifest, cluster: Cluster) -> bool {
 
 fn render(manifest: &Manifest, cluster: Cluster, api: Ipv4Addr) -> String {
     let version = cluster.kubernetes.0;
-    manifest
-        .text
-        .replace("@VERSION@", &version.to_string())
-        .replace("@COREDNS_VERSION@", version.release.coredns)
-        .replace("@API_SERVER@", &format!("https://{api}:6443"))
-        .replace("@POD_SUBNET@", POD_SUBNET)
+    manifest.render(&Settings {
+        version: &version.to_string(),
+        coredns_version: version.release.coredns,
+        api_server: &format!("https://{api}:6443"),
+        pod_subnet: POD_SUBNET,
+    })
 }
 
 /// The steps that install the add-ons of a bootstrapped cluster, and wait for them if the lab

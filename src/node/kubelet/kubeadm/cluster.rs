@@ -13,15 +13,18 @@ const ADMIN: &str = "/etc/kubernetes/admin.conf";
 /// kubeadm retries for about half a second; a healthy server responds at once.
 const PATIENCE: Duration = Duration::from_secs(1);
 
+/// A client with the kubeconfig that the command line names, or else the administrator's.
+pub fn client(line: &Line) -> Result<Client, String> {
+    Client::from_kubeconfig(
+        Path::new(line.kubeconfig.as_deref().unwrap_or(ADMIN)),
+        &component::version().user_agent("kubeadm"),
+    )
+}
+
 /// The lines that precede the output of `kubeadm certs PART`. Empty without a kubeconfig or with
 /// `--config`, since the API isn't queried then.
 pub fn preamble(part: &str, line: &Line) -> String {
-    let kubeconfig = line.kubeconfig.as_deref().unwrap_or(ADMIN);
-    let client = Client::from_kubeconfig(
-        Path::new(kubeconfig),
-        &component::version().user_agent("kubeadm"),
-    );
-    let Some(client) = client.ok().filter(|_| !line.has_config) else {
+    let Some(client) = client(line).ok().filter(|_| !line.has_config) else {
         return String::new();
     };
     let failed = if is_there(client) {

@@ -9,6 +9,7 @@ Usage:
 Available Commands:
   certs       Commands related to handling Kubernetes certificates
   config      List the control plane's images
+  init        Only \"init phase addon\": install CoreDNS or kube-proxy again
   version     Print the version of kubeadm
 
 Other commands are not supported: the lab has already set up its cluster.
@@ -72,6 +73,19 @@ Flags:
   -o, --output string               Output format. One of: text|json|yaml. (default \"text\")
 ";
 
+const ADDON: &str = "\
+Install CoreDNS or kube-proxy, or reset their objects. An existing Corefile is kept.
+
+Usage:
+  kubeadm init phase addon all|coredns|kube-proxy [flags]
+
+Flags:
+  -h, --help                        help for addon
+      --kubeconfig string           The kubeconfig file to use. (default \"/etc/kubernetes/admin.conf\")
+      --kubernetes-version string   The version of kube-proxy. (default: the cluster's)
+      --pod-network-cidr string     The range of Pod addresses. (default: the cluster's)
+";
+
 /// The help for the command in `words`, which must not contain flags.
 pub fn of(words: &[&str]) -> String {
     match words {
@@ -80,6 +94,7 @@ pub fn of(words: &[&str]) -> String {
         ["certs" | "certificates", "renew"] => renew(),
         ["certs" | "certificates", "renew", name, ..] => renew_one(name).unwrap_or_else(renew),
         ["config", ..] => CONFIG.to_owned(),
+        ["init", ..] => ADDON.to_owned(),
         ["version", ..] => VERSION.to_owned(),
         _ => USAGE.to_owned(),
     }

@@ -9,6 +9,7 @@ const FLAGS: &[Flag] = &[
     Flag::new("config", Kind::Text, "", ""),
     Flag::new("kubeconfig", Kind::Text, "", ""),
     Flag::new("kubernetes-version", Kind::Text, "", ""),
+    Flag::new("pod-network-cidr", Kind::Text, "", ""),
     Flag::new("cert-dir", Kind::Text, PKI, ""),
     Flag::new("output", Kind::Text, "", "").short('o'),
     Flag::new("v", Kind::Level, "", "").short('v'),
@@ -23,6 +24,7 @@ pub struct Line {
     /// `-o`; empty if not given.
     pub output: String,
     pub kubernetes_version: Option<String>,
+    pub pod_network_cidr: Option<String>,
     /// `--kubeconfig`.
     pub kubeconfig: Option<String>,
     /// Whether `--config` was given. The file isn't read; the lab's configuration applies.
@@ -53,6 +55,7 @@ impl Line {
             wants_help: flags.boolean("help"),
             output: flags.text("output").to_owned(),
             kubernetes_version: given("kubernetes-version"),
+            pod_network_cidr: given("pod-network-cidr"),
             kubeconfig: given("kubeconfig"),
             has_config: flags.changed("config"),
             trouble,
