@@ -113,6 +113,7 @@ Usage: ip [-4 | -6] [-brief] [-oneline] OBJECT [COMMAND]
   ip address [show | add | replace | delete | flush]
   ip link [show | set | add | delete]
   ip neighbour [show | add | replace | delete | flush]
+  ip netns exec NAME COMMAND
   ip route [show | get | add | replace | change | delete]";
 
 fn ip(words: &mut Words<'_>) -> Result {
@@ -136,8 +137,33 @@ fn ip(words: &mut Words<'_>) -> Result {
             "link" => return link::run(&options, words),
             "neighbor" | "neighbour" if !options.brief => return neighbour::run(&options, words),
             "route" => return route::run(&options, words),
+            _ if word == "netns" && words.next() == Some("exec") => return netns_exec(words.0),
             "help" | "-help" => return Err(Error::Failed(255, USAGE.to_owned())),
             _ => return unsupported(word),
         }
     }
+}
+
+/// `ip netns exec`. iproute2's own fails on a node, because it can't mount a new `/sys` there.
+fn netns_exec(words: &[String]) -> Result {
+    let failed = |message: &str| Err(Error::Failed(255, message.to_owned()));
+    let (name, command) = match words {
+        [] => return failed("No netns name specified"),
+        [_] => return failed("No command specified"),
+        [name, command @ ..] => (name, command),
+    };
+    let path = format!("/run/netns/{name}");
+    if !Path::new(&path).exists() {
+        return failed(&format!(
+            "Cannot open network namespace {name:?}: No such file or directory"
+        ));
+    }
+    let error = Command::new("nsenter")
+        .args([&format!("--net={path}"), "--"])
+        .args(command)
+        .exec();
+    failed(&format!(
+        "exec of \"nsenter\" failed: {}",
+        go::errno(&error)
+    ))
 }
