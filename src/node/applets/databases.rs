@@ -23,6 +23,16 @@ fn setting<'a>(args: &'a [String], names: &[&str]) -> Option<&'a str> {
         .map(|pair| pair[1])
 }
 
+/// Prints the version if the arguments ask for it. The image's `variable` holds it.
+fn shows_version(args: &[String], start: &str, variable: &str) -> bool {
+    let asks = args.iter().any(|arg| arg == "--version" || arg == "-V");
+    if asks {
+        let version = env::var(variable).unwrap_or_default();
+        println!("{start} {version} (built into kubedrill)");
+    }
+    asks
+}
+
 fn serve(
     name: &'static str,
     address: &str,
@@ -49,6 +59,10 @@ fn serve(
 }
 
 pub fn mysqld(name: &'static str, args: &[String]) -> Outcome {
+    let variable = format!("{}_VERSION", name[..name.len() - 1].to_uppercase());
+    if shows_version(args, &format!("{name}  Ver"), &variable) {
+        return Ok(0);
+    }
     let port = setting(args, &["--port", "-P"]).unwrap_or("3306");
     let address = format!(
         "{}:{port}",
@@ -75,6 +89,9 @@ fn postgres_port() -> String {
 }
 
 pub fn postgres(args: &[String]) -> Outcome {
+    if shows_version(args, "postgres (PostgreSQL)", "PG_VERSION") {
+        return Ok(0);
+    }
     let host = setting(args, &["-h", "listen_addresses"]).unwrap_or("*");
     let address = format!(
         "{host}:{}",

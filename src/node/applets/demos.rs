@@ -1,4 +1,4 @@
-//! The small web servers of Kubernetes tutorials: http-echo, echoserver and hpa-example.
+//! The small web servers of Kubernetes tutorials: http-echo, hello-app, echoserver and hpa-example.
 
 use std::{env, sync::Arc, time::Duration};
 
@@ -12,7 +12,7 @@ use crate::web::{Request, Response, Server, Site};
 const CPU_PER_REQUEST: Duration = Duration::from_millis(100);
 
 /// Serves until SIGTERM or SIGINT.
-fn serve(listen: &str, site: Arc<dyn Site>) -> Outcome {
+pub fn serve(listen: &str, site: Arc<dyn Site>) -> Outcome {
     let (signals, mut server) = (Signals::block(&[]), Server::default());
     if !listen.contains(':') {
         return Err(format!(
@@ -26,6 +26,31 @@ fn serve(listen: &str, site: Arc<dyn Site>) -> Outcome {
         .map_err(|(_, error)| format!("listen tcp {listen}: bind: {}", go::errno(&error)))?;
     signals.next();
     Ok(0)
+}
+
+/// Logs like Go's package `log`.
+pub fn log(message: &str) {
+    eprintln!("{} {message}", now("%Y/%m/%d %T"));
+}
+
+pub fn plain(status: u16, body: String) -> Response {
+    Response::text(status, "text/plain; charset=utf-8", body).dated()
+}
+
+pub fn hello_app(_: &[String]) -> Outcome {
+    let port = env::var("PORT").unwrap_or("8080".into());
+    log(&format!("Server listening on port {port}"));
+    let site = |request: &Request| {
+        log(&format!("Serving request: {}", request.path));
+        let version = env::var("HELLO_APP_VERSION").unwrap_or_default();
+        let host = process::hostname();
+        plain(
+            200,
+            format!("Hello, world!\nVersion: {version}\nHostname: {host}\n"),
+        )
+    };
+    // Go's status for a signal that a process 1 doesn't handle.
+    serve(&format!(":{port}"), Arc::new(site)).map(|_| 2)
 }
 
 pub fn http_echo(mut args: &[String]) -> Outcome {

@@ -4,6 +4,7 @@
 //! They use blocking sockets and a thread per connection, which is cheap to compile and to start.
 #![forbid(unsafe_code)]
 
+mod agnhost;
 mod busybox;
 mod databases;
 mod demos;
@@ -28,9 +29,11 @@ type Applet = fn(&[String]) -> Outcome;
 
 fn find(name: &str) -> Option<Applet> {
     Some(match name {
+        "agnhost" => agnhost::run,
         "busybox" => busybox::run,
         "curl" => download::curl::run,
         "echoserver" => demos::echoserver,
+        "hello-app" => demos::hello_app,
         "hpa-example" => demos::hpa_example,
         "http-echo" => demos::http_echo,
         "httpd" => httpd::run,

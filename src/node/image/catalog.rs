@@ -50,6 +50,11 @@ fn newest(image: &str) -> Option<&'static str> {
     })
 }
 
+/// Whether the tags of an image follow the rules that [`exists`] knows. Others may have any tag.
+pub fn covers(image: &str) -> bool {
+    is_official(image) || image.starts_with(REGISTRY) || is_control_plane(image)
+}
+
 /// Whether a pull would succeed. There is no registry to ask, so this goes by the table of versions,
 /// the list of official images, and the form of the tag.
 pub fn exists(image: &str) -> bool {

@@ -2,7 +2,7 @@
 
 use crate::error::{Error, Result};
 use crate::oci::{self, Digest, Image, Manifest};
-use crate::recipe::Recipe;
+use crate::recipe::{self, Recipe};
 use crate::reference::Reference;
 use crate::registry::Registry;
 use crate::{catalog, store::Store};
@@ -27,9 +27,10 @@ impl Store {
     pub fn pull(&self, name: &str, sources: &Sources) -> Result<Image> {
         let reference = Reference::parse(name)?;
         let name = reference.to_string();
+        let is_known = catalog::covers(&name) || recipe::for_repository(&reference).is_some();
         match self.change(|| self.search(&reference, sources)) {
             Ok(Some(image)) => Ok(image),
-            Ok(None) if !catalog::exists(&name) => Err(catalog::missing(&name)),
+            Ok(None) if is_known && !catalog::exists(&name) => Err(catalog::missing(&name)),
             Ok(None) => {
                 let cause = "the image is not built into kubedrill, and this node has no registry; \
                              get it on the host with `kubedrill image pull`";

@@ -69,6 +69,16 @@ fn version(tag: &str, known: &[&str]) -> String {
         .into()
 }
 
+/// The recipe for an image, whatever its tag.
+pub(crate) fn for_repository(reference: &Reference) -> Option<&'static Value> {
+    let latest = reference.repository() + ":latest";
+    RECIPES.values().find(|part| {
+        strings(part, "names")
+            .iter()
+            .any(|name| crate::reference::full_name(name) == latest)
+    })
+}
+
 /// A recipe applied to one tag.
 pub(crate) struct Recipe {
     image: String,
@@ -80,15 +90,11 @@ pub(crate) struct Recipe {
 impl Recipe {
     /// `None` if there is no recipe or no such tag. A digest names exact contents, so it has none.
     pub fn find(reference: &Reference) -> Option<Self> {
-        let (image, latest) = (reference.to_string(), reference.repository() + ":latest");
+        let image = reference.to_string();
         if reference.digest.is_some() || !catalog::exists(&image) {
             return None;
         }
-        let own = RECIPES.values().find(|part| {
-            strings(part, "names")
-                .iter()
-                .any(|name| crate::reference::full_name(name) == latest)
-        })?;
+        let own = for_repository(reference)?;
         let mut parts = vec![own];
         while let Some(base) = string(parts[0], "from") {
             let is_alpine = base == "debian" && reference.tag.contains("alpine");

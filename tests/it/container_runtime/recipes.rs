@@ -33,6 +33,12 @@ const SERVERS: &[(&str, &str, &str)] = &[
         "pg_isready",
         "accepting connections",
     ),
+    ("registry.k8s.io/nginx-slim:0.24", "get 80", "Welcome"),
+    (
+        "nginxinc/nginx-unprivileged",
+        "id -u; get 8080",
+        "101\nHTTP/1.1 200",
+    ),
     ("httpd", "get 80", "It works!"),
     ("wordpress", "get 80", "has no PHP"),
     ("registry.k8s.io/hpa-example", "get 80", "OK!"),
@@ -45,6 +51,13 @@ const SERVERS: &[(&str, &str, &str)] = &[
 
 const GET: &str =
     r"get() { { printf 'GET / HTTP/1.0\r\n\r\n' >&0; cat; } <>/dev/tcp/127.0.0.1/$1; }";
+
+/// Prints where two proxies redirect to.
+const REDIRECTS: &str = r#"echo 'server { listen 83; location /x { return 302 /x; }
+  location /off { proxy_pass http://127.0.0.1:83/x; proxy_redirect off; }
+  location /to { proxy_pass http://127.0.0.1:83/x; proxy_redirect http://127.0.0.1:83/ http://b/; }
+}' >/etc/nginx/conf.d/default.conf
+nginx && curl -so /dev/null -o /dev/null -w '%{redirect_url} ' localhost:83/off localhost:83/to"#;
 
 fn start(cri: &Cri, pod: &Id, line: &str, args: &[&str]) -> Id {
     let mut parts = line.split(' ');
@@ -109,6 +122,59 @@ fn commands_end_with_their_message() {
                 "password option is not specified",
             ),
             ("postgres", &[], "Error 1", "must specify POSTGRES_PASSWORD"),
+            (
+                "postgres:16",
+                &["--version"],
+                "Completed 0",
+                "(PostgreSQL) 16.10",
+            ),
+            (
+                "mariadb:11.4",
+                &["mariadbd", "-V"],
+                "Completed 0",
+                "Ver 11.4.8",
+            ),
+            (
+                "redis:7",
+                &["redis-cli", "--version"],
+                "Completed 0",
+                "redis-cli 7.4.6",
+            ),
+            (
+                "perl:5.34.0",
+                &["perl", "-e", "print 6 * 7"],
+                "Completed 0",
+                "42",
+            ),
+            ("bash:5", &["-c", "echo {1..3}"], "Completed 0", "1 2 3"),
+            (
+                "registry.k8s.io/e2e-test-images/agnhost:2.39",
+                &["porter"],
+                "Error 1",
+                "porter is not supported",
+            ),
+            (
+                "busybox:1.36",
+                &["telnet", "127.0.0.1", "1"],
+                "Error 1",
+                "can't connect to remote host (127.0.0.1)",
+            ),
+            (
+                "busybox:1.37",
+                &[
+                    "sh",
+                    "-c",
+                    "httpd -p 81 && telnet 127.0.0.1 81 < <(printf 'GET / HTTP/1.0\\r\\n\\r\\n'; sleep 99)",
+                ],
+                "Error 1",
+                "closed by foreign host",
+            ),
+            (
+                "nginx",
+                &["sh", "-c", REDIRECTS],
+                "Completed 0",
+                "http://127.0.0.1:83/x http://b/x",
+            ),
             (
                 "ubuntu",
                 &["apt", "update"],

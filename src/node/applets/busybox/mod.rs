@@ -3,6 +3,7 @@
 mod httpd;
 mod nc;
 mod nslookup;
+mod telnet;
 mod wget;
 
 use std::os::unix::process::CommandExt as _;
@@ -17,7 +18,7 @@ pub fn run(args: &[String]) -> Outcome {
         .filter(|(tool, _)| !tool.starts_with('-'))
     else {
         println!(
-            "kubedrill's built-in BusyBox has httpd, nc, nslookup, ping and wget. Other commands are the host's."
+            "kubedrill's built-in BusyBox has httpd, nc, nslookup, ping, telnet and wget. Other commands are the host's."
         );
         return Ok(0);
     };
@@ -26,6 +27,7 @@ pub fn run(args: &[String]) -> Outcome {
         "nc" => nc::run(args),
         "nslookup" => nslookup::run(args),
         "ping" => crate::ping::run(args, true),
+        "telnet" => telnet::run(args),
         "wget" => wget::run(args),
         name => {
             // A script that names us as its interpreter would come back here for ever.

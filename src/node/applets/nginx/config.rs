@@ -288,6 +288,8 @@ fn problem(directive: &Directive, parent: &Directive) -> Option<String> {
         "add_header" if !matches!(third, "" | "always") => format!("invalid parameter \"{third}\""),
         "rewrite" if !matches!(third, "" | "last" | "break" | "redirect" | "permanent") => format!("invalid parameter \"{third}\""),
         "set" if !first.starts_with('$') => format!("invalid variable name \"{first}\""),
+        "proxy_redirect" if first.starts_with('~') => process::unsupported("nginx", "a regular expression in \"proxy_redirect\""),
+        "proxy_redirect" if args.len() == 1 && !matches!(first, "off" | "default") => format!("invalid parameter \"{first}\""),
         "upstream" if directive.child("server").is_none() => "no servers are inside upstream".into(),
         "client_max_body_size" if process::parse_bytes(first).is_none() => invalid_value(),
         "proxy_connect_timeout" | "proxy_read_timeout" if duration(first).is_none() => invalid_value(),

@@ -276,15 +276,24 @@ impl Exchange<'_> {
             .insert("upstream_status".into(), response.status.to_string());
         response.headers = response.headers.end_to_end();
         response.headers.remove("Server Date");
-        let path = response
-            .headers
-            .get("Location")
-            .strip_prefix(theirs)
-            .map(|rest| format!("{ours}{rest}"));
-        if let Some(path) = path.filter(|path| path.starts_with('/')) {
+        if let Some(url) = self.proxy_redirect(response.headers.get("Location"), theirs, ours) {
             response.headers.remove("Location");
-            response.headers.add("Location", &self.absolute(&path));
+            response.headers.add("Location", &self.absolute(&url));
         }
         Step::Send(response)
+    }
+
+    /// What replaces a proxied server's `Location`. By default, `ours` replaces `theirs` in it.
+    fn proxy_redirect(&self, location: &str, theirs: &str, ours: &str) -> Option<String> {
+        let replace = |old: &str, new: &str| Some(format!("{new}{}", location.strip_prefix(old)?));
+        let default = || replace(theirs, ours).filter(|path| path.starts_with('/'));
+        let rules = self.scope.all("proxy_redirect");
+        if rules.is_empty() {
+            return default();
+        }
+        rules.iter().find_map(|rule| match &rule.args[..] {
+            [old, new] => replace(&self.expand(old), &self.expand(new)),
+            _ => default().filter(|_| rule.has("default")),
+        })
     }
 }

@@ -8,6 +8,10 @@ use crate::getopt::{Options, split_words};
 use crate::process::{self, Outcome, strerror};
 
 pub fn run(args: &[String]) -> Outcome {
+    if args == ["--version"] || args == ["-v"] {
+        println!("redis-cli {} (built into kubedrill)", super::version());
+        return Ok(0);
+    }
     let options = Options::parse(
         "redis-cli",
         "+h= p= a|pass= raw no-raw no-auth-warning",

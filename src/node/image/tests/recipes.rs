@@ -17,7 +17,9 @@ fn every_recipe_contains_its_command() {
         let (_dir, store) = new_store();
         let name = match kube_api::image::repository(names[0]) {
             "etcd" => format!("{}:3.5.16-0", names[0]),
-            name @ "kube-apiserver" => kube_api::version::Version::default().image(name),
+            name @ ("kube-apiserver" | "kube-proxy") => {
+                kube_api::version::Version::default().image(name)
+            }
             _ => names[0].into(),
         };
         let image = pull(&store, &name).unwrap();
@@ -69,6 +71,8 @@ fn the_tag_selects_version_and_base() {
         ("nginx:1.999", "docker.io/library/nginx:1.999: not found"),
         ("ngnix", "pull access denied"),
         ("Nginx", "must be lowercase"),
+        ("someone/tools:nightly", "not built into kubedrill"),
+        ("curlimages/curl:nightly", "not found"),
         ("mongo", "not built into kubedrill"),
         ("example.com/nginx", "not built into kubedrill"),
     ] {
