@@ -21,6 +21,7 @@ pub mod discovery;
 pub mod escalation;
 pub mod eviction;
 pub mod health;
+pub mod http_proxy;
 pub mod list;
 pub mod list_options;
 pub mod metrics;

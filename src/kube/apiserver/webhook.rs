@@ -17,6 +17,8 @@ const MAX_CACHED_BYTES: usize = 10_000;
 pub struct Webhook {
     client: Client,
     path: String,
+    /// The URL that errors name instead of the address that was dialled.
+    pub alias: Option<String>,
     /// How long to cache positive and negative answers.
     ttls: [Duration; 2],
     answers: Mutex<HashMap<String, (Instant, Value)>>,
@@ -36,6 +38,7 @@ impl Webhook {
         Self {
             client: Client::new(config),
             path,
+            alias: None,
             ttls,
             answers: Mutex::default(),
         }
@@ -58,7 +61,10 @@ impl Webhook {
         self.client
             .post_path(&self.path, object)
             .await
-            .map_err(|e| e.to_string())
+            .map_err(|error| match &self.alias {
+                Some(alias) => error.to_string().replacen(&self.client.url(), alias, 1),
+                None => error.to_string(),
+            })
     }
 
     /// The `status` of the answer to a review, possibly cached. `verdict` names the field that is

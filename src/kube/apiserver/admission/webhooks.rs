@@ -214,6 +214,7 @@ async fn connect(request: &Request<'_>, hook: &Value) -> Result<Webhook, String>
     set("server", text(client, "url"));
     set("certificate-authority-data", text(client, "caBundle"));
     let seconds = int(hook, "timeoutSeconds").unwrap_or(10).unsigned_abs();
+    let mut alias = None;
     if client["service"].is_object() {
         let [namespace, name, path] =
             ["namespace", "name", "path"].map(|field| text(&client["service"], field));
@@ -240,14 +241,13 @@ async fn connect(request: &Request<'_>, hook: &Value) -> Result<Webhook, String>
             .unwrap_or(text(&service, "spec.clusterIP"));
         set("server", &format!("https://{address}:{port}{path}"));
         set("tls-server-name", &host);
+        alias = Some(format!("https://{host}:{port}"));
     }
     let config = kube_client::Config::from_context(&context, "kube-apiserver-admission")
         .map_err(|e| format!("could not get REST client: {e}"))?;
-    Ok(Webhook::new(
-        config,
-        Duration::from_secs(seconds),
-        [Duration::ZERO; 2],
-    ))
+    let mut webhook = Webhook::new(config, Duration::from_secs(seconds), [Duration::ZERO; 2]);
+    webhook.alias = alias;
+    Ok(webhook)
 }
 
 /// The object as clients see it. The bodies of subresources such as `eviction` need no conversion.

@@ -98,12 +98,20 @@ pub async fn delete(
     request.admit(&mut Value::Null).await
 }
 
-/// Admits a connection to a container. Reading logs needs no admission.
+/// Admits a connection to a container or through a proxy. Reading logs needs no admission.
 pub async fn connect(context: &Context, resource: &Resource) -> Result<(), Failure> {
     let kind = match context.info.subresource.as_str() {
         "attach" => "PodAttachOptions",
         "exec" => "PodExecOptions",
         "portforward" => "PodPortForwardOptions",
+        "proxy" => {
+            let mut options = json!({"apiVersion": "v1", "kind": format!("{}ProxyOptions", resource.kind),
+                "path": format!("/{}", context.info.rest)});
+            return context
+                .admission(Operation::Connect, resource, &options, &Value::Null)
+                .admit(&mut options)
+                .await;
+        }
         _ => return Ok(()),
     };
     // A WebSocket is opened with GET, but permission to read must not be enough to run commands.

@@ -13,16 +13,22 @@ use super::{Answer, Body, Context};
 use crate::status::Failure;
 
 /// Host and port of a node's kubelet.
-fn kubelet_address(context: &Context, node: &Value) -> Option<(String, u16)> {
+pub fn kubelet_address(context: &Context, node: &Value) -> Result<(String, u16), Failure> {
     let addresses = list(node, "status.addresses");
     let address = context.app.settings.address_types.iter().find_map(|kind| {
         addresses
             .iter()
             .find(|a| text(a, "type") == kind)
             .map(|a| text(a, "address").to_string())
+    });
+    let address = address.ok_or_else(|| {
+        Failure::internal(format!(
+            "no preferred addresses found; known addresses: {}",
+            object::at(node, "status.addresses")
+        ))
     })?;
     let port = object::int(node, "status.daemonEndpoints.kubeletEndpoint.Port").unwrap_or(10250);
-    Some((address, u16::try_from(port).unwrap_or(10250)))
+    Ok((address, u16::try_from(port).unwrap_or(10250)))
 }
 
 /// The container a request means: the named one, or the only one.
@@ -85,12 +91,7 @@ pub async fn to_kubelet(
         // Kubernetes names the wrong kind here.
         return Err(Failure::not_found(resource, node_name));
     };
-    let Some((host, port)) = kubelet_address(context, &node) else {
-        return Err(Failure::internal(format!(
-            "no preferred addresses found; known addresses: {}",
-            object::at(&node, "status.addresses")
-        )));
-    };
+    let (host, port) = kubelet_address(context, &node)?;
     let path = match subresource {
         "log" => format!("/containerLogs/{namespace}/{name}/{container_name}"),
         "portforward" => format!("/portForward/{namespace}/{name}"),
@@ -136,6 +137,33 @@ fn kubelet_query(query: &str, subresource: &str) -> String {
     format!("?{}", renamed.join("&"))
 }
 
+/// Repeats a request at another server, without the client's credentials.
+pub fn forward(
+    request: &Request<Incoming>,
+    server: Dialer,
+    uri: &str,
+    body: Vec<u8>,
+) -> net::BoxFuture<'static, Result<Response<Incoming>, String>> {
+    let mut onward = Request::builder().method(request.method().clone()).uri(uri);
+    let upgrade = request.headers().contains_key(http::header::UPGRADE);
+    for (name, value) in request.headers() {
+        let own = matches!(
+            name.as_str(),
+            "host" | "authorization" | "content-length" | "transfer-encoding" | "accept-encoding"
+        ) || name.as_str().starts_with("impersonate-")
+            || name.as_str().starts_with("x-remote-")
+            || (!upgrade && matches!(name.as_str(), "connection" | "upgrade"));
+        if !own {
+            onward = onward.header(name, value);
+        }
+    }
+    Box::pin(async move {
+        let onward = onward.body(body.into()).map_err(|e| e.to_string())?;
+        let server = Pool::new(server);
+        server.send(onward).await.map_err(|e| e.to_string())
+    })
+}
+
 async fn pass_on(
     context: &Context,
     request: &mut Request<Incoming>,
@@ -144,21 +172,10 @@ async fn pass_on(
     uri: &str,
 ) -> Answer {
     let tls = Some(context.app.kubelet_tls.current());
-    let kubelet = Pool::new(Dialer::tcp(&format!("{host}:{port}"), tls));
-    let mut onward = Request::builder().method(request.method().clone()).uri(uri);
+    let kubelet = Dialer::tcp(&format!("{host}:{port}"), tls);
     let upgrade = request.headers().contains_key(http::header::UPGRADE);
-    for (name, value) in request.headers() {
-        let own = matches!(
-            name.as_str(),
-            "host" | "authorization" | "content-length" | "transfer-encoding" | "accept-encoding"
-        ) || name.as_str().starts_with("impersonate-")
-            || (!upgrade && matches!(name.as_str(), "connection" | "upgrade"));
-        if !own {
-            onward = onward.header(name, value);
-        }
-    }
-    let onward = onward.body(Body::empty()).map_err(Failure::internal)?;
-    let answer = kubelet.send(onward).await.map_err(|error| match upgrade {
+    let answer = forward(request, kubelet, uri, Vec::new()).await;
+    let answer = answer.map_err(|error| match upgrade {
         true => Failure::new(500, "", format!("error dialing backend: {error}")),
         false => Failure::new(500, "", format!("Get \"{uri}\": {error}")),
     })?;

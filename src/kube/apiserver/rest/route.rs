@@ -232,11 +232,9 @@ async fn dispatch(context: &Context, request: &mut Request<Incoming>) -> Answer 
             proxy::to_kubelet(context, resource, request).await
         }
         "proxy" => {
-            let message = format!(
-                "proxying to {} is not supported by this API server",
-                resource.plural
-            );
-            Err(Failure::new(501, "NotImplemented", message))
+            super::admission::connect(context, resource).await?;
+            let body = read_body(request).await?;
+            Box::pin(super::http_proxy::serve(context, resource, request, body)).await
         }
         _ => {
             let body = read_body(request).await?;
