@@ -152,7 +152,7 @@ fn certificate(why: &CertificateError) -> String {
         }
         CertificateError::BadEncoding => "malformed certificate".to_owned(),
         CertificateError::Other(inner) if format!("{inner:?}").contains("CaUsedAsEndEntity") => {
-            "certificate is that of a CA and not of a client".to_owned()
+            "certificate is a CA's, and is not itself trusted".to_owned()
         }
         other => other.to_string(),
     }

@@ -7,6 +7,7 @@ use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_na
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime, pem::PemObject as _};
 use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
 use rustls::{CertificateError, DistinguishedName, Error, RootCertStore};
+use x509_parser::prelude::{ExtendedKeyUsage, FromDer as _, X509Certificate};
 
 use super::provider::{algorithms, provider};
 use super::{Certificate, messages, read_file, v1};
@@ -85,6 +86,23 @@ impl Roots {
         self.has_malformed
     }
 
+    /// Whether `leaf` is itself in the set, and valid at `now` for a purpose. Go then needs no
+    /// chain, even for a CA's certificate, which is what `openssl req -x509` creates.
+    fn contains(
+        &self,
+        leaf: &CertificateDer<'_>,
+        now: UnixTime,
+        purpose: fn(&ExtendedKeyUsage<'_>) -> bool,
+    ) -> bool {
+        self.certificates.iter().any(|root| root == leaf)
+            && X509Certificate::from_der(leaf).is_ok_and(|(_, leaf)| {
+                v1::check_dates(&leaf, now).is_ok()
+                    && leaf.extended_key_usage().is_ok_and(|usage| {
+                        usage.is_none_or(|usage| usage.value.any || purpose(usage.value))
+                    })
+            })
+    }
+
     /// Checks that a chain leads to one of the CAs, and is valid for a client at `now`.
     pub fn verify_client(
         &self,
@@ -92,6 +110,9 @@ impl Roots {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<(), Error> {
+        if self.contains(leaf, now, |usage| usage.client_auth) {
+            return Ok(());
+        }
         let verifier =
             WebPkiClientVerifier::builder_with_provider(self.store.clone(), provider().into())
                 .build()
@@ -114,15 +135,17 @@ impl Roots {
         name: &ServerName<'_>,
         now: UnixTime,
     ) -> Result<(), Error> {
-        let verified = ParsedCertificate::try_from(leaf).and_then(|leaf| {
-            verify_server_cert_signed_by_trust_anchor(
-                &leaf,
-                &self.store,
-                intermediates,
-                now,
-                algorithms().all,
-            )?;
-            verify_server_name(&leaf, name)
+        let verified = ParsedCertificate::try_from(leaf).and_then(|parsed| {
+            if !self.contains(leaf, now, |usage| usage.server_auth) {
+                verify_server_cert_signed_by_trust_anchor(
+                    &parsed,
+                    &self.store,
+                    intermediates,
+                    now,
+                    algorithms().all,
+                )?;
+            }
+            verify_server_name(&parsed, name)
         });
         verified.map_err(|error| match error {
             Error::InvalidCertificate(why) => {

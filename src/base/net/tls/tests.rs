@@ -129,6 +129,43 @@ async fn servers_are_rejected_with_gos_reasons() {
 }
 
 #[tokio::test]
+async fn a_trusted_ca_can_use_its_own_certificate() {
+    use rcgen::ExtendedKeyUsagePurpose::{ClientAuth as Client, ServerAuth as Server};
+    let ca = Ca::new("ca");
+    for (case, name, expiry_year, usages, is_trusted, accepted) in [
+        ("valid", "a", 3000, vec![], true, [true, true]),
+        ("untrusted", "a", 3000, vec![], false, [false, false]),
+        ("expired", "a", 2000, vec![], true, [false, false]),
+        ("another name", "b", 3000, vec![], true, [false, true]),
+        ("for servers", "a", 3000, vec![Server], true, [true, false]),
+        ("for clients", "a", 3000, vec![Client], true, [false, true]),
+    ] {
+        let mut params = CertificateParams::new([name.to_owned()]).unwrap();
+        params.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
+        params.not_after = rcgen::date_time_ymd(expiry_year, 1, 1);
+        params.extended_key_usages = usages;
+        let own =
+            Ca(CertifiedIssuer::self_signed(params, rcgen::KeyPair::generate().unwrap()).unwrap());
+        let roots = if is_trusted { &own } else { &ca }.roots();
+        let pair = key_pair(
+            own.0.pem().as_bytes(),
+            own.0.key().serialize_pem().as_bytes(),
+        )
+        .unwrap();
+
+        let strict = client(Trust::Roots(roots.clone()), None);
+        let [as_server, _] = handshake(strict, "a", server(pair.clone(), ClientAuth::None)).await;
+        let strict = server(ca.issue("a", 3000), ClientAuth::Require(roots));
+        let [_, as_client] = handshake(client(Trust::Any, Some(pair)), "a", strict).await;
+        assert_eq!(
+            [as_server.is_empty(), as_client.is_empty()],
+            accepted,
+            "{case}"
+        );
+    }
+}
+
+#[tokio::test]
 async fn version_1_client_certificates_are_verified() {
     let ca = Ca::new("ca");
     let server = server(ca.issue("a", 3000), ClientAuth::Require(ca.roots()));
