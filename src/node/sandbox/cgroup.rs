@@ -109,6 +109,16 @@ pub(crate) fn create_for_node(dir: &Path) -> Result<OwnedFd> {
         .with_context(|| format!("create the node's cgroup ({SWITCH}=off does without)"))
 }
 
+/// Removes a cgroup and those below it, unless they still have processes.
+pub(crate) fn remove(dir: &Path) {
+    for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
+        if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+            remove(&entry.path());
+        }
+    }
+    let _ = fs::remove_dir(dir);
+}
+
 /// Enables the controllers for the children of `dir`. The kernel allows that only if it has no
 /// processes of its own, so they move to `leaf`. PID 0 is this process.
 fn subdivide(dir: &Path, leaf: &str, pids: &[i32]) -> std::io::Result<()> {
@@ -132,6 +142,17 @@ pub(crate) fn forbid_namespaces() -> Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn nested_cgroups_are_removed_and_siblings_stay() {
+        let dir = tempfile::tempdir().expect("a directory");
+        for path in ["node-0/init.scope", "node-0/a/b", "node-1/init.scope"] {
+            fs::create_dir_all(dir.path().join(path)).expect("create");
+        }
+        remove(&dir.path().join("node-0"));
+        assert!(!dir.path().join("node-0").exists());
+        assert!(dir.path().join("node-1/init.scope").exists());
+    }
 
     #[test]
     fn limits_of_ancestors_count() {

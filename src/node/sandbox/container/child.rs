@@ -13,7 +13,7 @@ use nix::sys::wait::waitpid;
 use nix::unistd::{Pid, pipe2};
 
 use super::usage::Members;
-use super::{ContainerSpec, Files, Running, root};
+use super::{ContainerSpec, Files, Running, limits, root};
 use crate::enter::{self, Terminal, User};
 use crate::error::{Context as _, Error, Result};
 use crate::node::open_path;
@@ -57,9 +57,14 @@ pub(super) fn spawn(spec: &ContainerSpec, files: &Files) -> Result<Child> {
     let started = files
         .write_running(&running)
         .and_then(|()| await_exec(spec, &status));
-    let (members, terminal) = started.inspect_err(|_| {
+    let (members, terminal) = started.map_err(|error| {
         let _ = kill(pid, Signal::SIGKILL);
         let _ = waitpid(pid, None);
+        if spec.cgroup.as_deref().is_some_and(limits::had_oom_kill) {
+            // runc's words.
+            return Error::Child("container init was OOM-killed (memory limit too low?)".into());
+        }
+        error
     })?;
     let (stdin, outputs) = match terminal {
         Some(master) => (

@@ -129,8 +129,7 @@ impl Files {
             ..
         }) = self.spec()
         {
-            // A failed start may not have created it.
-            let _ = fs::remove_dir(cgroup);
+            crate::cgroup::remove(&cgroup);
         }
         match fs::remove_dir_all(&self.dir) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => {

@@ -39,6 +39,8 @@ struct Node {
     spec: NodeSpec,
     /// The PID of its init in this namespace; `None` while it is down.
     pid: Option<Pid>,
+    /// The cgroup of the current boot.
+    cgroup: Option<PathBuf>,
     /// How many times it has booted, used to give each veth a unique name.
     boots: u32,
 }
@@ -59,6 +61,7 @@ pub(super) fn run(spec: &FabricSpec, ids: &IdMap, has_cgroup: bool, link: Link) 
         let nodes = spec.nodes.iter().map(|node| Node {
             spec: node.clone(),
             pid: None,
+            cgroup: None,
             boots: 0,
         });
         let mut inside = Inside {
@@ -240,14 +243,15 @@ impl Inside<'_> {
     fn fork_node(&mut self, index: usize) -> Result<UnixStream> {
         let (ours, theirs) = UnixStream::pair().context("create a channel")?;
         let namespaces = CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWPID;
+        // A new one for each boot, because the node may have frozen or limited the last.
+        let Node { spec, boots, .. } = &self.nodes[index];
+        let name = format!("{}-{boots}", spec.name);
+        let cgroup = self.cgroup.as_ref().map(|parent| parent.join(name));
         let Some(pid) = sys::fork_into(namespaces).context("create a node's namespaces")? else {
             drop(ours);
-            let Node { spec, boots, .. } = &self.nodes[index];
-            // A new one for each boot, because the node may have frozen or limited the last.
-            let cgroup = format!("{}-{boots}", spec.name);
             let plan = Plan {
                 node: spec,
-                cgroup: self.cgroup.as_ref().map(|parent| parent.join(cgroup)),
+                cgroup,
                 nodes: &self.spec.nodes,
                 subnet: self.spec.subnet,
                 stage: Path::new(STAGE),
@@ -262,6 +266,7 @@ impl Inside<'_> {
         };
         self.nodes[index].pid = Some(Pid::from_raw(pid));
         self.nodes[index].boots += 1;
+        self.nodes[index].cgroup = cgroup;
         Ok(ours)
     }
 
@@ -410,6 +415,9 @@ impl Inside<'_> {
     fn note_end(&mut self, index: usize) -> Result<()> {
         let node = &mut self.nodes[index];
         node.pid = None;
+        if let Some(dir) = node.cgroup.take() {
+            cgroup::remove(&dir);
+        }
         // The veth has usually disappeared with the node's network namespace.
         let _ = self.netlink.remove(&format!("node{index}.{}", node.boots));
         self.link
