@@ -181,7 +181,10 @@ impl Target {
         ));
         match timeout(limit, pool.send(request)).await {
             Ok(Ok(response)) => Ok(response.status().as_u16()),
-            Ok(Err(error)) => Err(failed(&error.to_string())),
+            Ok(Err(error)) => Err(failed(&error.to_string().replace(
+                "tls: first record does not look like a TLS handshake",
+                "http: server gave HTTP response to HTTPS client",
+            ))),
             Err(_) => Err(failed(
                 "context deadline exceeded (Client.Timeout exceeded while awaiting headers)",
             )),

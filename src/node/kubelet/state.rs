@@ -67,6 +67,17 @@ impl PodState {
                 .any(|one| one.is_finished(pod) && one.exit_code() != Some(0))
     }
 
+    /// Whether a container that was stopped for a restart has just exited. That is not reported:
+    /// the API server might take the exit as final, and refuse every later status.
+    pub fn is_between_runs(&self) -> bool {
+        self.containers.iter().any(|one| {
+            one.must_restart
+                && one.waiting.is_none()
+                && one.exit_code().is_some()
+                && self.sandbox.as_ref().is_some_and(|id| one.ran_in(id))
+        })
+    }
+
     fn phase(&self) -> &'static str {
         let mut regular = self.with_role(Role::Regular);
         match self.is_terminated {

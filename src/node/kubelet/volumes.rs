@@ -20,6 +20,7 @@ use serde_json::Value;
 use tokio::sync::watch;
 
 use crate::{context::Context, downward::quantity, paths, state};
+pub use files::usage_bytes;
 use projection::Projection;
 
 /// How often mounted ConfigMaps and Secrets are read again, and the longest delay between retries.
@@ -189,12 +190,23 @@ fn size_limit_bytes(spec: &Value) -> Option<u64> {
         .filter(|limit| *limit > 0)
 }
 
+/// No volume in memory may be larger than this. A Pod has a limit if all its containers have one.
+fn memory_limit_bytes(pod: &Value) -> Option<u64> {
+    let is_limited = |owner: &Value| !owner["resources"]["limits"]["memory"].is_null();
+    let all = (state::specs(pod).iter())
+        .all(|(role, spec)| *role == state::Role::Ephemeral || is_limited(spec));
+    let limit = kube_api::pod_resources::limits(pod).get("memory")?.value();
+    let limit = u64::try_from(limit).ok()?;
+    (limit > 0 && (all || is_limited(&pod["spec"]))).then_some(limit)
+}
+
 fn empty_dir(pod: &Value, spec: &Value) -> io::Result<PathBuf> {
     let path = directory(pod, "empty-dir", spec);
     let mut is_new = !path.exists();
     fs::create_dir_all(&path)?;
     if spec["emptyDir"]["medium"] == "Memory" {
-        is_new = mount_tmpfs(&path, size_limit_bytes(spec))?;
+        let limits = [size_limit_bytes(spec), memory_limit_bytes(pod)];
+        is_new = mount_tmpfs(&path, limits.into_iter().flatten().min())?;
     }
     if is_new {
         files::set_mode(&path, 0o777)?;
@@ -203,13 +215,19 @@ fn empty_dir(pod: &Value, spec: &Value) -> io::Result<PathBuf> {
     Ok(path)
 }
 
+/// What a volume takes of the node's disk, if it is an `emptyDir`.
+pub fn disk_bytes(pod: &Value, spec: &Value) -> u64 {
+    if spec["emptyDir"]["medium"] == "Memory" {
+        return 0;
+    }
+    usage_bytes(&directory(pod, "empty-dir", spec))
+}
+
 /// The eviction message if an `emptyDir` has outgrown its `sizeLimit`.
 pub fn exceeded_limit(pod: &Value) -> Option<String> {
-    let spec = list(pod, "spec.volumes").iter().find(|spec| {
-        spec["emptyDir"]["medium"] != "Memory"
-            && size_limit_bytes(spec)
-                .is_some_and(|limit| files::usage_bytes(&directory(pod, "empty-dir", spec)) > limit)
-    })?;
+    let spec = list(pod, "spec.volumes")
+        .iter()
+        .find(|spec| size_limit_bytes(spec).is_some_and(|limit| disk_bytes(pod, spec) > limit))?;
     Some(format!(
         "Usage of EmptyDir volume {} exceeds the limit {}. ",
         spec["name"], spec["emptyDir"]["sizeLimit"]

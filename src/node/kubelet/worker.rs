@@ -1,6 +1,7 @@
 //! The Pod worker. Each sync asks the runtime what exists, does what is missing, and reports the
 //! status. The kubelet keeps no checkpoint: after a restart, the first sync finds the containers.
 
+mod disk;
 mod observe;
 mod pull;
 mod start;
@@ -283,6 +284,9 @@ impl Worker {
 
     /// Sends the status if it has changed. A terminal status is never changed.
     fn report(&mut self) {
+        if self.state.is_between_runs() {
+            return;
+        }
         let now = kube_api::time::rfc3339(jiff::Timestamp::now().as_second());
         let status = self.state.status(&self.pod, &self.status, &now);
         if status != self.status && !state::is_terminal(&self.status) {

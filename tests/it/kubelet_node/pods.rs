@@ -4,9 +4,10 @@
 //! - `COMMAND → OUTPUT` is repeated until it prints that. Runs of white space count as one space,
 //!   and `…` matches anything.
 //! - Any other line runs once, and must succeed.
+//! - A line that ends in `≠ REASON → OUTPUT` prints that on a real node. With only `≠ REASON`, it
+//!   is left out there. `book/src/testing.md` lists the reasons.
 //!
-//! The expected texts come from the source of the kubelet 1.37, not from a recording. `pods.sh` has
-//! the functions that the rows use.
+//! `pods.sh` has the functions that the rows use. `built_referees` runs the tables on a real node.
 
 use super::{on_cluster, section};
 
@@ -21,6 +22,7 @@ pub fn script(table: &str) -> String {
         .lines()
         .filter(|line| !line.is_empty() && !line.starts_with('#'))
     {
+        let line = line.split_once(" ≠ ").map_or(line, |(ours, _)| ours);
         if let Some(command) = line.strip_prefix("+ ") {
             manifests += &format!("{command}\n");
         } else if let Some((command, output)) = line.split_once(" → ") {
@@ -73,4 +75,57 @@ fn a_workers_kubelet_serves_only_authorized_clients() {
 #[test]
 fn unusual_and_mistaken_pods_behave_as_in_kubernetes() {
     run(include_str!("edges.rows"));
+}
+
+#[test]
+fn get_describe_and_events_follow_a_pods_life() {
+    run(include_str!("states.rows"));
+}
+
+#[test]
+fn pods_are_admitted_limited_and_confined() {
+    run(include_str!("resources.rows"));
+}
+
+mod built_referees {
+    use std::process::Command;
+
+    use crate::support::{UNTIL_OK, program};
+
+    /// A line as it holds on a real node, if it applies there.
+    fn real(line: &str) -> Option<String> {
+        let Some((ours, difference)) = line.split_once(" ≠ ") else {
+            return Some(format!("{line}\n"));
+        };
+        let (command, output) = (ours.split_once(" → ")?.0, difference.split_once(" → ")?.1);
+        Some(format!("{command} → {output}\n"))
+    }
+
+    fn run(table: &str) {
+        let script = super::script(&table.lines().filter_map(real).collect::<String>());
+        let mut command = Command::new("bash");
+        command
+            .args(["-c", include_str!("real.sh"), "real.sh"])
+            .arg(testkit::built::reference("debian/skopeo").with_file_name(".."))
+            .arg(program());
+        let ended = assert_cmd::Command::from_std(command)
+            .write_stdin(format!(
+                "patience=240 later_patience=60 pause=1\n{UNTIL_OK}{script}"
+            ))
+            .output()
+            .expect("bash starts");
+        let [text, errors] = [&ended.stdout, &ended.stderr].map(|out| String::from_utf8_lossy(out));
+        assert!(text.contains("== rows\ndone\n"), "{text}{errors}");
+    }
+
+    macro_rules! tables {
+        ($($name:ident)*) => {$(
+            #[test]
+            #[ignore = "needs root, cgroup v1 and `.ci/node-referees`"]
+            fn $name() {
+                run(include_str!(concat!(stringify!($name), ".rows")));
+            }
+        )*};
+    }
+    tables!(configuration edges lifecycle resources runtime server states);
 }

@@ -2,7 +2,7 @@
 cd /root
 until_ok 'kubectl get serviceaccount default'
 
-patience=60
+patience=${patience:-60}
 row() {
   local output deadline=$((SECONDS + patience)) words
   while :; do
@@ -10,10 +10,10 @@ row() {
     read -rd '' -a words <<<"$output"
     eval "[[ \"\${words[*]}\" == $2 ]]" && return
     [ $SECONDS -lt $deadline ] || break
-    sleep 0.1
+    sleep "${pause:-0.1}"
   done
   printf '%s\n  expected: %s\n  printed:  %s\n' "$1" "$2" "${words[*]}"
-  patience=5
+  patience=${later_patience:-5}
 }
 step() { eval "$1" >step.log 2>&1 </dev/null || { echo "$1: failed"; cat step.log; }; }
 
@@ -38,6 +38,13 @@ of() { status "$1" "containerStatuses[0].$2"; }
 condition() { status "$1" "conditions[?(@.type==\"$2\")].$3"; }
 # events POD [REASON] prints their messages.
 events() { kubectl get events --field-selector "involvedObject.name=$1${2:+,reason=$2}" -o 'jsonpath={.items[*].message}'; }
+# story POD prints the types and reasons of its containers' events, except those about images.
+story() {
+  kubectl get events --field-selector "involvedObject.name=$1" -o 'jsonpath={range .items[?(@.involvedObject.fieldPath)]}{.type}:{.reason}{"\n"}{end}' |
+    grep -v -e Pull -e BuiltInImage
+}
+conditions() { kubectl get pod "$1" -o 'jsonpath={range .status.conditions[*]}{.type}={.status} {end}'; }
+describe() { kubectl describe pod "$1"; }
 logs() { kubectl logs "$@"; }
 inside() { kubectl exec "$1" -c c -- sh -c "$2"; }
 fetch() { request "$(status "$1" podIP)" 80; }

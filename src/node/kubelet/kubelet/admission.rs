@@ -96,6 +96,7 @@ impl Kubelet {
             uid: object::uid(pod).to_owned(),
             status: json!({
                 "phase": "Failed", "reason": reason, "startTime": super::now(),
+                "observedGeneration": pod["metadata"]["generation"],
                 "message": format!("Pod was rejected: {message}"),
             }),
         };

@@ -170,6 +170,10 @@ impl Inputs<'_> {
         }
         let host_path = match mount["subPath"].as_str().unwrap_or(&expanded) {
             "" => volume.path.clone(),
+            _ if !volume.path.exists() => {
+                let path = volume.path.display();
+                return Err(format!("stat {path}: no such file or directory"));
+            }
             below => volume.sub_path(below.as_ref()).ok_or_else(|| {
                 format!(
                     "failed to prepare subPath for volumeMount {name:?} of container {container:?}"

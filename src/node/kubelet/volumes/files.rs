@@ -83,7 +83,11 @@ pub fn write_atomically(dir: &Path, files: &Files, group: Option<u32>) -> io::Re
         let path = new.join(name);
         let written = fs::create_dir_all(path.parent().unwrap_or(&new))
             .and_then(|()| fs::write(&path, contents));
-        written.inspect_err(|_| drop(fs::remove_dir_all(&new)))?;
+        if let Err(error) = written {
+            let _ = fs::remove_dir_all(&new);
+            let message = format!("write {}: {}", path.display(), go::errno(&error));
+            return Err(io::Error::other(message));
+        }
         set_mode(&path, *mode)?;
     }
     share(dir, group, 0o440)?;

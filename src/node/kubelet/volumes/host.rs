@@ -13,15 +13,14 @@ use serde_json::Value;
 use super::{Volume, files, fs_group, set_up_failed};
 use crate::context::Context;
 
-/// Checks the path against its `type`, and creates it if that allows.
+/// Checks the path against its `type`, and creates it if that says so. Without a type, a missing
+/// path is left to the runtime.
 pub fn host_path(source: &Value) -> Result<PathBuf, String> {
     let (path, kind) = (text(source, "path"), text(source, "type"));
     let failed = |call: &str, error| format!("{call} {path}: {}", go::errno(&error));
     match kind {
         _ if Path::new(path).exists() => {}
-        "" | "DirectoryOrCreate" => {
-            fs::create_dir_all(path).map_err(|error| failed("mkdir", error))?
-        }
+        "DirectoryOrCreate" => fs::create_dir_all(path).map_err(|error| failed("mkdir", error))?,
         "FileOrCreate" => fs::write(path, "").map_err(|error| failed("open", error))?,
         _ => {}
     }

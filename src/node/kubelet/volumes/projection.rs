@@ -57,7 +57,7 @@ impl Projection {
         let default_mode = PLUGINS
             .iter()
             .find_map(|(field, _)| spec[field]["defaultMode"].as_u64());
-        let mut files = Files::new();
+        let (mut files, mut errors) = (Files::new(), Vec::new());
         for (index, source) in sources.iter().enumerate() {
             let mut fields = source.as_object().into_iter().flatten();
             let Some((kind, source)) = fields.find(|(field, _)| *field != "name") else {
@@ -68,10 +68,13 @@ impl Projection {
                 .get(&index)
                 .is_none_or(|(_, since, lifetime)| since.elapsed() >= *lifetime)
             {
-                let (answer, lifetime) = fetch(context, pod, kind, source).await?;
+                let fetched = fetch(context, pod, kind, source).await;
+                let Ok((answer, lifetime)) = fetched.map_err(|error| errors.push(error)) else {
+                    continue;
+                };
                 self.cache.insert(index, (answer, Instant::now(), lifetime));
             }
-            project(
+            let projected = project(
                 pod,
                 kind,
                 source,
@@ -80,7 +83,14 @@ impl Projection {
                     let mode = item["mode"].as_u64().or(default_mode).unwrap_or(0o644);
                     files.insert(text(item, "path").into(), (contents, mode as u32));
                 },
-            )?;
+            );
+            errors.extend(projected.err());
+        }
+        errors.dedup();
+        match errors.len() {
+            0 => {}
+            1 => return Err(errors.remove(0)),
+            _ => return Err(format!("[{}]", errors.join(", "))),
         }
         if self.written.as_ref() != Some(&files) {
             write(pod, spec, dir, &files).map_err(|error| go::errno(&error))?;
@@ -99,7 +109,7 @@ fn write(pod: &Value, spec: &Value, dir: &Path, files: &Files) -> io::Result<()>
     if spec.get("configMap").is_some() {
         files::set_mode(dir, 0o777)?;
     } else {
-        sandbox::container::mount_tmpfs(dir, None)?;
+        sandbox::container::mount_tmpfs(dir, super::memory_limit_bytes(pod))?;
     }
     files::write_atomically(dir, files, fs_group(pod))
 }

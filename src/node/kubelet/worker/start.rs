@@ -72,7 +72,7 @@ impl Worker {
         if stopped_for >= delay {
             return false;
         }
-        if stopped_for < EXIT_SHOWN {
+        if stopped_for < EXIT_SHOWN && !container.must_restart {
             self.sync_in(EXIT_SHOWN - stopped_for);
             return true;
         }

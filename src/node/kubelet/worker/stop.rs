@@ -5,7 +5,10 @@ use std::time::Duration;
 use cri::{method, v1};
 use futures_util::future::join_all;
 use kube_api::object;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::{
+    task::JoinSet,
+    time::{Instant, sleep, timeout},
+};
 
 use super::{RETRY, Report, Worker};
 use crate::{
@@ -30,11 +33,14 @@ pub async fn kill(target: &Target, message: &str, grace_seconds: u64) -> cri::Re
 async fn announce(target: &Target, message: &str, grace_seconds: u64) {
     target.record("Normal", "Killing", message);
     if grace_seconds > 0 {
-        let _ = timeout(
-            Duration::from_secs(grace_seconds),
-            target.hook("preStop", "PreStopHook"),
-        )
-        .await;
+        let own = target.clone();
+        let mut hook = JoinSet::new();
+        hook.spawn(async move { own.hook("preStop", "PreStopHook").await });
+        let _ = timeout(Duration::from_secs(grace_seconds), hook.join_next()).await;
+        // A command that is still running ends with its container, and then reports its failure.
+        if target.spec["lifecycle"]["preStop"]["exec"].is_object() {
+            hook.detach_all();
+        }
     }
 }
 

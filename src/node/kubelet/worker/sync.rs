@@ -10,14 +10,16 @@ use super::{RETRY, Worker, since};
 use crate::{
     spec,
     state::{self, Container, Role},
-    volumes,
 };
 
 impl Worker {
     pub(super) async fn sync(&mut self) -> cri::Result<()> {
         self.refresh_spec();
         self.observe().await?;
-        self.enforce_limits();
+        self.enforce_deadline();
+        if let Some(message) = self.exceeded_disk_limit().await {
+            self.fail("Warning", "Evicted", message);
+        }
         if self.state.is_finished(&self.pod) {
             return Ok(());
         }
@@ -39,8 +41,8 @@ impl Worker {
         Ok(())
     }
 
-    /// Fails the Pod if it has run too long or written too much.
-    fn enforce_limits(&mut self) {
+    /// Fails the Pod if it has run too long.
+    fn enforce_deadline(&mut self) {
         let started = kube_api::time::parse(object::text(&self.status, "startTime"));
         if let Some(seconds) = self.pod["spec"]["activeDeadlineSeconds"].as_u64() {
             let age = started.map_or(Duration::ZERO, |time| {
@@ -55,9 +57,6 @@ impl Worker {
                     "Pod was active on the node longer than the specified deadline".into(),
                 );
             }
-        }
-        if let Some(message) = volumes::exceeded_limit(&self.pod) {
-            self.fail("Warning", "Evicted", message);
         }
     }
 
@@ -236,9 +235,12 @@ impl Worker {
             return;
         };
         let name = container.name();
+        let is_last = (self.state.with_role(Role::Regular))
+            .all(|other| other.name() == name || other.is_finished(&self.pod));
         let message = match container.role {
             Role::Init | Role::Sidecar => format!("Init container {name} {why}"),
             _ if restarts => format!("Container {name} {why}, will be restarted"),
+            _ if is_last => format!("Stopping container {name}"),
             _ => format!("Container {name} {why}"),
         };
         let target = self.target(index, &run.status.id);

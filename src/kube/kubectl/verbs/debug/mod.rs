@@ -204,7 +204,15 @@ async fn add_ephemeral(cx: &Cx, profile: &Profile<'_>, pod: &Value) -> Outcome<(
         cx,
         json!({"name": name, "targetContainerName": cx.text("target")}),
     )?;
-    let patch = json!({"spec": {"ephemeralContainers": [profile.in_pod(container, pod)?]}});
+    // Without an order, the server would put the new container first.
+    let order: Vec<Value> = (object::list(pod, "spec.ephemeralContainers").iter())
+        .map(|one| json!({"name": one["name"]}))
+        .chain([json!({"name": name})])
+        .collect();
+    let patch = json!({"spec": {
+        "$setElementOrder/ephemeralContainers": order,
+        "ephemeralContainers": [profile.in_pod(container, pod)?],
+    }});
     let path = remote::target(pod, "ephemeralcontainers").finish();
     Ok((
         cx.client()?
