@@ -38,3 +38,4 @@ pub mod time;
 pub mod typed;
 pub mod validate;
 pub mod version;
+pub mod volumes;

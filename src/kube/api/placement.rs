@@ -63,8 +63,13 @@ pub fn affinity_matches(pod: &Value, node: &Value) -> bool {
         pod,
         "spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution",
     );
-    required.is_null()
-        || list(required, "nodeSelectorTerms")
+    selects(required, node)
+}
+
+/// Whether a node matches a `NodeSelector`. Null matches every node.
+pub fn selects(selector: &Value, node: &Value) -> bool {
+    selector.is_null()
+        || list(selector, "nodeSelectorTerms")
             .iter()
             .any(|term| term_matches(term, node))
 }

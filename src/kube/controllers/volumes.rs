@@ -1,14 +1,12 @@
 //! Binds claims to PersistentVolumes (`pkg/controller/volume/persistentvolume`, 1.32). There is no
 //! dynamic provisioning.
 
-use std::cmp::Ordering;
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use kube_api::object::{self, at, list, set, text};
-use kube_api::quantity::Quantity;
+use kube_api::object::{self, at, set, text};
 use kube_api::resources;
-use kube_api::selector::LabelSelector;
+use kube_api::volumes::{best, is_free_for, is_reserved, mismatch, reserve, waits_for_pod};
 use kube_client::{Queue, Result, work};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
@@ -33,15 +31,6 @@ pub fn start(shared: &Arc<Shared>) {
         let wake = Arc::clone(&queue);
         shared.store(kind).on_change(move |_, _| wake.add(ALL));
     }
-    let wake = Arc::clone(&queue);
-    shared.store(&resources::PODS).on_change(move |old, new| {
-        // A claim may be waiting for this Pod to be scheduled.
-        let placed =
-            |pod: Option<&Value>| pod.is_some_and(|p| !text(p, "spec.nodeName").is_empty());
-        if placed(new) && !placed(old) {
-            wake.add(ALL);
-        }
-    });
     let (shared, told) = (Arc::clone(shared), Arc::new(Told::default()));
     work("persistentvolume", &queue, 1, move |_| {
         let (shared, told) = (Arc::clone(&shared), Arc::clone(&told));
@@ -68,17 +57,19 @@ async fn sync(shared: &Shared, told: &Told) -> Result<()> {
         if text(claim, "status.phase") == "Bound" || object::deleting(claim) {
             continue;
         }
-        if let Some((reason, message)) = waits_for_a_pod(shared, claim) {
-            tell(shared, told, claim, reason, message);
+        let classes = shared.store(&resources::STORAGE_CLASSES);
+        let class = classes.get(text(claim, "spec.storageClassName"));
+        let volume = best(claim, &volumes.all());
+        // The scheduler reserves a volume for such a claim.
+        if waits_for_pod(claim, class.as_deref()) && !volume.as_deref().is_some_and(is_reserved) {
+            tell(shared, told, claim, "WaitForFirstConsumer", NO_CONSUMER);
             continue;
         }
-        match best(claim, &volumes.all()) {
+        match volume {
             // One failure must not hold up the other claims.
             Some(volume) => refused = refused.and(bind(shared, &volume, claim).await),
             None => {
                 let named = volumes.get(text(claim, "spec.volumeName"));
-                let classes = shared.store(&resources::STORAGE_CLASSES);
-                let class = classes.get(text(claim, "spec.storageClassName"));
                 if let Some((reason, message)) =
                     why_pending(claim, named.as_deref(), class.as_deref())
                 {
@@ -103,24 +94,6 @@ async fn sync(shared: &Shared, told: &Told) -> Result<()> {
         }
     }
     refused
-}
-
-/// The event for a `WaitForFirstConsumer` claim that has no scheduled Pod yet.
-fn waits_for_a_pod(shared: &Shared, claim: &Value) -> Option<(&'static str, &'static str)> {
-    let class = shared
-        .store(&resources::STORAGE_CLASSES)
-        .get(text(claim, "spec.storageClassName"))?;
-    let later = text(&class, "volumeBindingMode") == "WaitForFirstConsumer"
-        && text(claim, "spec.volumeName").is_empty();
-    let uses = |pod: &Value| {
-        let volumes = list(pod, "spec.volumes").iter();
-        let mut names = volumes.map(|v| text(v, "persistentVolumeClaim.claimName"));
-        !text(pod, "spec.nodeName").is_empty() && names.any(|name| name == object::name(claim))
-    };
-    let pods = shared
-        .store(&resources::PODS)
-        .in_namespace(object::namespace(claim));
-    (later && !pods.iter().any(|pod| uses(pod))).then_some(("WaitForFirstConsumer", NO_CONSUMER))
 }
 
 /// The event for a claim that no volume fits, given the volume and the class that it names.
@@ -179,81 +152,13 @@ fn phase(volume: &Value, claim: impl Fn(&str) -> Option<Arc<Value>>) -> &'static
     }
 }
 
-/// The smallest matching volume, preferring one that is reserved for the claim.
-fn best(claim: &Value, volumes: &[Arc<Value>]) -> Option<Arc<Value>> {
-    let rank = |volume: &Value| {
-        let reserved = at(volume, "spec.claimRef").is_object();
-        (!reserved, size(at(volume, "spec.capacity")))
-    };
-    volumes
-        .iter()
-        .filter(|volume| fits(claim, volume))
-        .min_by(|a, b| rank(a).partial_cmp(&rank(b)).unwrap_or(Ordering::Equal))
-        .cloned()
-}
-
-fn size(of: &Value) -> Option<Quantity> {
-    of.get("storage")?.as_str().and_then(Quantity::parse)
-}
-
-fn is_free_for(claim: &Value, volume: &Value) -> bool {
-    let owner = at(volume, "spec.claimRef");
-    !owner.is_object()
-        || text(owner, "namespace") == object::namespace(claim)
-            && text(owner, "name") == object::name(claim)
-            && ["", object::uid(claim)].contains(&text(owner, "uid"))
-}
-
-/// The first of the claim's requirements that the volume doesn't meet.
-fn mismatch(claim: &Value, volume: &Value) -> Option<&'static str> {
-    let mode = |object| match text(object, "spec.volumeMode") {
-        "" => "Filesystem",
-        mode => mode,
-    };
-    let offers = |access| list(volume, "spec.accessModes").contains(access);
-    if size(at(volume, "spec.capacity")) < size(at(claim, "spec.resources.requests")) {
-        Some("requested PV is too small")
-    } else if text(claim, "spec.storageClassName") != text(volume, "spec.storageClassName") {
-        Some("storageClassName does not match")
-    } else if mode(claim) != mode(volume) {
-        Some("incompatible volumeMode")
-    } else if !list(claim, "spec.accessModes").iter().all(offers) {
-        Some("incompatible accessMode")
-    } else {
-        None
-    }
-}
-
-fn fits(claim: &Value, volume: &Value) -> bool {
-    let selector = at(claim, "spec.selector");
-    let is_wanted = match text(claim, "spec.volumeName") {
-        "" if selector.is_null() => true,
-        "" => LabelSelector::from_object(selector).matches(at(volume, "metadata.labels")),
-        named => named == object::name(volume),
-    };
-    is_wanted
-        && is_free_for(claim, volume)
-        && !object::deleting(volume)
-        && mismatch(claim, volume).is_none()
-}
-
 /// Binds a volume and a claim. The volume is written first, since other claims may compete for it.
 async fn bind(shared: &Shared, volume: &Value, claim: &Value) -> Result<()> {
     let (volumes, claims) = (
         shared.store(&resources::PERSISTENT_VOLUMES),
         shared.store(&resources::PERSISTENT_VOLUME_CLAIMS),
     );
-    let mut owned = volume.clone();
-    set(
-        &mut owned,
-        "spec.claimRef",
-        json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim",
-            "namespace": object::namespace(claim), "name": object::name(claim),
-            "uid": object::uid(claim), "resourceVersion": object::resource_version(claim)}),
-    );
-    if at(volume, "spec.claimRef").is_null() {
-        object::set_annotation(&mut owned, "pv.kubernetes.io/bound-by-controller", "yes");
-    }
+    let owned = reserve(volume, claim);
     volumes.observe(&shared.client.update(&volumes.resource, &owned, "").await?);
     let mut bound = claim.clone();
     object::set_annotation(&mut bound, "pv.kubernetes.io/bind-completed", "yes");

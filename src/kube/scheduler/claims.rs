@@ -1,39 +1,78 @@
-//! Holds back Pods whose claims are missing, unbound or being deleted.
+//! Holds back Pods whose claims are missing, unbound or being deleted, and finds their volumes.
 //! (`pkg/scheduler/framework/plugins/volumebinding`, 1.37.)
 
 use std::sync::Arc;
 
 use kube_api::object::{self, list, text};
+use kube_api::volumes::{best, is_reserved, is_usable_on, reserve, waits_for_pod};
 use serde_json::Value;
 
 const UNBOUND: &str = "pod has unbound immediate PersistentVolumeClaims";
+const ELSEWHERE: &str = "node(s) didn't match PersistentVolume's node affinity";
+const NO_VOLUME: &str = "node(s) didn't find available persistent volumes to bind";
+const LOST: &str = "node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)";
 
-/// Why the Pod's claims make it unschedulable, if they do. `claim` looks one up by
+/// The Pod's claims, or why they make it unschedulable on any node. `claim` looks one up by
 /// `namespace/name`, and `class` looks up a StorageClass.
-pub fn trouble(
+pub fn of_pod(
     pod: &Value,
     claim: impl Fn(&str) -> Option<Arc<Value>>,
     class: impl Fn(&str) -> Option<Arc<Value>>,
-) -> Option<String> {
-    let waits_for_pod = |claim: &Value| {
-        text(claim, "spec.volumeName").is_empty()
-            && class(text(claim, "spec.storageClassName"))
-                .is_some_and(|class| class["volumeBindingMode"] == "WaitForFirstConsumer")
-    };
+) -> Result<Vec<Arc<Value>>, String> {
     let volumes = list(pod, "spec.volumes").iter();
     let names = volumes.map(|volume| text(volume, "persistentVolumeClaim.claimName"));
-    let mut unbound = false;
+    let mut claims = Vec::new();
     for name in names.filter(|name| !name.is_empty()) {
         let what = format!("persistentvolumeclaim \"{name}\"");
         let Some(claim) = claim(&format!("{}/{name}", object::namespace(pod))) else {
-            return Some(format!("{what} not found"));
+            return Err(format!("{what} not found"));
         };
         if object::deleting(&claim) {
-            return Some(format!("{what} is being deleted"));
+            return Err(format!("{what} is being deleted"));
         }
-        unbound |= !is_bound(&claim) && !waits_for_pod(&claim);
+        if !claims.contains(&claim) {
+            claims.push(claim);
+        }
     }
-    unbound.then(|| UNBOUND.to_owned())
+    let is_usable = |claim: &Arc<Value>| {
+        is_bound(claim)
+            || waits_for_pod(
+                claim,
+                class(text(claim, "spec.storageClassName")).as_deref(),
+            )
+    };
+    match claims.iter().all(is_usable) {
+        true => Ok(claims),
+        false => Err(UNBOUND.to_owned()),
+    }
+}
+
+/// The volumes to update so that each of a Pod's claims has one on the node, or why that can't be.
+pub fn reservations(
+    claims: &[Arc<Value>],
+    volumes: &[Arc<Value>],
+    node: &Value,
+) -> Result<Vec<Value>, &'static str> {
+    let mut free = volumes.to_vec();
+    free.retain(|volume| is_reserved(volume) || is_usable_on(volume, node));
+    let mut updates = Vec::new();
+    for claim in claims {
+        if is_bound(claim) {
+            let name = text(claim, "spec.volumeName");
+            let volume = volumes.iter().find(|volume| object::name(volume) == name);
+            if !is_usable_on(volume.ok_or(LOST)?, node) {
+                return Err(ELSEWHERE);
+            }
+            continue;
+        }
+        let volume = best(claim, &free).filter(|volume| is_usable_on(volume, node));
+        let volume = volume.ok_or(NO_VOLUME)?;
+        free.retain(|other| !Arc::ptr_eq(other, &volume));
+        if !is_reserved(&volume) {
+            updates.push(reserve(&volume, claim));
+        }
+    }
+    Ok(updates)
 }
 
 /// Whether the volume controller has finished binding the claim.
@@ -70,7 +109,52 @@ mod tests {
             };
             let late = Arc::new(json!({"volumeBindingMode": "WaitForFirstConsumer"}));
             let class = |name: &str| (name == "late").then(|| Arc::clone(&late));
-            assert_eq!(trouble(&pod, found, class).as_deref(), expected);
+            assert_eq!(of_pod(&pod, found, class).err().as_deref(), expected);
+        }
+    }
+
+    #[test]
+    fn claims_get_volumes_on_the_node() {
+        let volume = |name: &str, node: &str, owner: Option<&str>| {
+            let term = json!({"matchFields": [{"operator": "In", "values": [node]}]});
+            Arc::new(json!({"metadata": {"name": name}, "spec": {
+                "nodeAffinity": {"required": {"nodeSelectorTerms": [term]}},
+                "claimRef": owner.map(|name| json!({"name": name}))}}))
+        };
+        let volumes = [
+            volume("a1", "a", None),
+            volume("b1", "b", None),
+            volume("b2", "b", None),
+            volume("b3", "b", Some("owner")),
+        ];
+        let claim = |name: &str| {
+            Arc::new(match name.strip_prefix("bound:") {
+                Some(volume) => {
+                    json!({"spec": {"volumeName": volume}, "status": {"phase": "Bound"}})
+                }
+                None => json!({"metadata": {"name": name}}),
+            })
+        };
+        for (claims, node, expected) in [
+            ("x", "a", Ok("a1")),
+            ("x y", "b", Ok("b1 b2")),
+            ("x y", "a", Err(NO_VOLUME)),
+            ("owner", "b", Ok("")),
+            ("owner", "a", Err(NO_VOLUME)),
+            ("bound:b3", "b", Ok("")),
+            ("bound:b3", "a", Err(ELSEWHERE)),
+            ("bound:gone", "a", Err(LOST)),
+        ] {
+            let all: Vec<_> = claims.split(' ').map(claim).collect();
+            let names =
+                reservations(&all, &volumes, &json!({"metadata": {"name": node}})).map(|updates| {
+                    updates
+                        .iter()
+                        .map(object::name)
+                        .collect::<Vec<_>>()
+                        .join(" ")
+                });
+            assert_eq!(names, expected.map(String::from), "{claims} on {node}");
         }
     }
 }

@@ -11,6 +11,9 @@ use kube_api::quantity::Quantity;
 use kube_api::selector::LabelSelector;
 use serde_json::{Value, json};
 
+/// Why the Pod can't have its volumes on a node.
+type VolumeConflict<'a> = &'a dyn Fn(&Value) -> Option<&'static str>;
+
 fn used(placed: &[(Arc<Value>, String)], node: &str) -> (Amounts, i64) {
     let mut total = Amounts::new();
     let mut count = 0;
@@ -113,6 +116,7 @@ fn refuse(
     node: &Value,
     nodes: &[Arc<Value>],
     placed: &[(Arc<Value>, String)],
+    volume_conflict: VolumeConflict<'_>,
 ) -> Option<(Vec<String>, bool)> {
     let one = |text: String| Some((vec![text], false));
     let unschedulable = json!({"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"});
@@ -142,27 +146,31 @@ fn refuse(
             (requests(pod).iter()).all(|(name, amount)| *amount <= allocatable(node, name));
         return Some((lacking, fits_alone));
     }
+    if let Some(why) = volume_conflict(node) {
+        return one(why.to_string());
+    }
     pod_affinity(pod, node, nodes, placed).map(|why| (vec![why.to_string()], why.contains("anti")))
 }
 
 /// The best node, or the message of the `FailedScheduling` event.
-pub fn choose(
+pub fn choose<'a>(
     pod: &Value,
-    nodes: &[Arc<Value>],
+    nodes: &'a [Arc<Value>],
     placed: &[(Arc<Value>, String)],
-) -> Result<String, String> {
+    volume_conflict: VolumeConflict<'_>,
+) -> Result<&'a Value, String> {
     if nodes.is_empty() {
         return Err("no nodes available to schedule pods".to_string());
     }
     let mut reasons: BTreeMap<String, usize> = BTreeMap::new();
     let mut preemptable = 0;
-    let mut best: Option<(i64, &str)> = None;
+    let mut best: Option<(i64, &Value)> = None;
     for node in nodes {
-        match refuse(pod, node, nodes, placed) {
+        match refuse(pod, node, nodes, placed, volume_conflict) {
             None => {
                 let score = score(pod, node, placed);
                 if best.is_none_or(|(have, _)| score > have) {
-                    best = Some((score, object::name(node)));
+                    best = Some((score, node));
                 }
             }
             Some((why, room)) => {
@@ -173,8 +181,8 @@ pub fn choose(
             }
         }
     }
-    if let Some((_, name)) = best {
-        return Ok(name.to_string());
+    if let Some((_, node)) = best {
+        return Ok(node);
     }
     let total = nodes.len();
     let mut parts: Vec<String> = reasons
@@ -259,14 +267,14 @@ mod tests {
         ];
         let pod = json!({"spec": {"nodeSelector": {"disk": "ssd"}}});
         assert_eq!(
-            choose(&pod, &nodes, &[]),
+            choose(&pod, &nodes, &[], &|_| None),
             Err("0/2 nodes are available: 1 node(s) didn't match Pod's node affinity/selector, 1 node(s) had untolerated taint(s). preemption: 0/2 nodes are available: 2 Preemption is not helpful for scheduling.".to_string())
         );
         let big = json!({"spec": {"containers": [{"resources": {"requests": {"cpu": "4"}}}]}});
         assert_eq!(
-            choose(&big, &nodes, &[]),
+            choose(&big, &nodes, &[], &|_| None),
             Err("0/2 nodes are available: 1 Insufficient cpu, 1 node(s) had untolerated taint(s). preemption: 0/2 nodes are available: 2 Preemption is not helpful for scheduling.".to_string())
         );
-        assert_eq!(choose(&json!({}), &nodes, &[]), Ok("b".to_string()));
+        assert_eq!(choose(&json!({}), &nodes, &[], &|_| None), Ok(&*nodes[1]));
     }
 }

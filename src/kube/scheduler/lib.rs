@@ -58,6 +58,7 @@ struct Scheduler {
     nodes: Arc<Store>,
     claims: Arc<Store>,
     classes: Arc<Store>,
+    volumes: Arc<Store>,
     /// Assumed Pods, which are bound but not yet confirmed by the watch, and their nodes.
     assumed: Mutex<HashMap<String, String>>,
     queue: Arc<Queue>,
@@ -88,6 +89,7 @@ async fn schedule(flags: Flags) -> std::result::Result<(), String> {
         nodes: Store::new(&resources::NODES, ""),
         claims: Store::new(&resources::PERSISTENT_VOLUME_CLAIMS, ""),
         classes: Store::new(&resources::STORAGE_CLASSES, ""),
+        volumes: Store::new(&resources::PERSISTENT_VOLUMES, ""),
         assumed: Mutex::new(HashMap::new()),
         queue: Queue::new(),
     });
@@ -123,8 +125,10 @@ fn start(scheduler: &Arc<Scheduler>) {
             it.retry_all();
         }
     });
-    let it = Arc::clone(scheduler);
-    scheduler.classes.on_change(move |_, _| it.retry_all());
+    for store in [&scheduler.classes, &scheduler.volumes] {
+        let it = Arc::clone(scheduler);
+        store.on_change(move |_, _| it.retry_all());
+    }
     let it = Arc::clone(scheduler);
     // One at a time: each decision sees the ones before it.
     work("scheduler", &scheduler.queue, 1, move |key| {
@@ -136,6 +140,7 @@ fn start(scheduler: &Arc<Scheduler>) {
         &scheduler.nodes,
         &scheduler.claims,
         &scheduler.classes,
+        &scheduler.volumes,
     ] {
         tokio::spawn(Arc::clone(store).run(scheduler.client.clone()));
     }
@@ -195,6 +200,7 @@ impl Scheduler {
         self.nodes.synced().await;
         self.claims.synced().await;
         self.classes.synced().await;
+        self.volumes.synced().await;
         let Some(pod) = self.pods.get(key).filter(|pod| waits(pod)) else {
             return Ok(());
         };
@@ -203,21 +209,35 @@ impl Scheduler {
         }
         let pod = self.pods.resource.typed(&pod);
         let nodes = self.nodes.all();
-        if let Some(why) = claims::trouble(
+        let claims = claims::of_pod(
             &pod,
             |key| self.claims.get(key),
             |name| self.classes.get(name),
-        ) {
-            let none = format!("0/{} nodes are available:", nodes.len());
-            let helpless = format!("{} Preemption is not helpful for scheduling", nodes.len());
-            let why = format!("{none} {why}. preemption: {none} {helpless}.");
-            return self.unschedulable(&pod, &why).await;
+        );
+        let claims = match claims {
+            Ok(claims) => claims,
+            Err(why) => {
+                let none = format!("0/{} nodes are available:", nodes.len());
+                let helpless = format!("{} Preemption is not helpful for scheduling", nodes.len());
+                let why = format!("{none} {why}. preemption: {none} {helpless}.");
+                return self.unschedulable(&pod, &why).await;
+            }
+        };
+        let volumes = self.volumes.all();
+        let reservations = |node: &Value| claims::reservations(&claims, &volumes, node);
+        let node = filter::choose(&pod, &nodes, &self.placed(), &|node| {
+            reservations(node).err()
+        });
+        let node = match node {
+            Ok(node) => node,
+            Err(why) => return self.unschedulable(&pod, &why).await,
+        };
+        // The volume controller completes these bindings.
+        for volume in reservations(node).unwrap_or_default() {
+            let written = self.client.update(&self.volumes.resource, &volume, "");
+            self.volumes.observe(&written.await?);
         }
-        let placed = self.placed();
-        match filter::choose(&pod, &nodes, &placed) {
-            Ok(node) => self.bind(key, &pod, &node).await,
-            Err(why) => self.unschedulable(&pod, &why).await,
-        }
+        self.bind(key, &pod, object::name(node)).await
     }
 
     /// Every Pod with the node it is on, or will be.

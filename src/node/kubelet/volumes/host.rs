@@ -7,7 +7,8 @@ use std::{
 };
 
 use kube_api::object::{self, text};
-use kube_api::resources::{PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES};
+use kube_api::resources::{NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES};
+use kube_api::volumes::is_usable_on;
 use serde_json::Value;
 
 use super::{Volume, files, fs_group, set_up_failed};
@@ -55,6 +56,14 @@ pub async fn claim(context: &Context, pod: &Value, spec: &Value) -> Result<Volum
         )
     })?;
     let (name, source) = (object::name(&volume), &volume["spec"]);
+    if source["nodeAffinity"].is_object() {
+        let failed =
+            |why| format!("MountVolume.NodeAffinity check failed for volume {name:?} : {why}");
+        let node = context.client.get(&NODES, "", &context.config.node).await;
+        if !is_usable_on(&volume, &node.map_err(|error| failed(error.to_string()))?) {
+            return Err(failed("no matching NodeSelectorTerms".into()));
+        }
+    }
     let path = match source["local"]["path"].as_str() {
         _ if source["volumeMode"] == "Block" => {
             Err("kubedrill does not support block volumes".into())
