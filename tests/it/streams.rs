@@ -28,7 +28,7 @@ const MASKS: &[(&str, &str)] = &[
     // The real crictl logs a failed call twice, and names its logger.
     (r#"KLOG ".* service failed".*\n| logger="UnhandledError""#, ""),
     // Sizes change with the recipes.
-    (r#"([Ss]ize"?: "?)[\d.]+"#, "${1}N"),
+    (r#"([Ss]ize"?: +"?)[\d.]+"#, "${1}N"),
     (r"[\d.]+kB +", "SIZE "),
     (r"\d{4}-\d\d-\d\d[T ][\d:.]+", "TIME"),
     (r"\b[0-9a-f]{64}\b", "LONG_ID"),
