@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use crate::compaction::{Job, Phase};
 use crate::revision::Rev;
+use crate::state::State;
 use crate::{Error, Result, Store, bucket};
 
 /// Revisions per step. etcd takes 1000, because its steps block writes. Ours don't, and larger steps
@@ -23,6 +24,16 @@ impl Store {
         self.commit_locked()
     }
 
+    /// Whether [`Store::commit`] has anything to write. Does no IO.
+    pub fn needs_commit(&self) -> bool {
+        let state = self.state.read();
+        state.view.leaving.is_some() || self.has_changes(&state)
+    }
+
+    fn has_changes(&self, state: &State) -> bool {
+        state.view.gathering.len() != 0 || state.position != *self.durable.lock()
+    }
+
     fn commit_locked(&self) -> Result<bool> {
         let batch = {
             let mut state = self.state.write();
@@ -30,12 +41,11 @@ impl Store {
                 // An earlier commit failed; the database takes no more writes.
                 left.clone()
             } else {
-                let position = state.position;
-                if state.view.gathering.len() == 0 && position == *self.durable.lock() {
+                if !self.has_changes(&state) {
                     return Ok(false);
                 }
                 let mut batch = std::mem::take(&mut state.view.gathering);
-                batch.position = position;
+                batch.position = state.position;
                 let batch = Arc::new(batch);
                 state.view.leaving = Some(batch.clone());
                 batch

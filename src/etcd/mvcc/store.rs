@@ -320,6 +320,11 @@ impl Store {
         crate::watch::sync_step(self, None)
     }
 
+    /// Whether [`Store::watch_sync_step`] has anything to do. Does no IO.
+    pub fn has_unsynced_watches(&self) -> bool {
+        !self.hub.lock().hungry(None, 1).is_empty()
+    }
+
     /// Starts tracking lease expiry when this member becomes the leader. Each lease's TTL restarts,
     /// extended by `extend`.
     pub fn lease_promote(&self, now: Millis, extend: Millis) {

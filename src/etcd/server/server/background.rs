@@ -31,7 +31,9 @@ impl Server {
         };
         loop {
             rt::sleep(interval).await;
-            if let Err(error) = self.blocking(|store| commit(store)).await {
+            if self.0.store.needs_commit()
+                && let Err(error) = self.blocking(|store| commit(store)).await
+            {
                 return self.fail(error);
             }
         }
@@ -90,6 +92,9 @@ impl Server {
     /// Catches up watches that started in the past or fell behind.
     pub(crate) async fn feed_watches(self) {
         loop {
+            while !self.0.store.has_unsynced_watches() {
+                rt::sleep(WATCH_INTERVAL).await;
+            }
             match self.blocking(|store| store.watch_sync_step()).await {
                 Ok(true) => rt::yield_now().await,
                 Ok(false) => rt::sleep(WATCH_INTERVAL).await,
