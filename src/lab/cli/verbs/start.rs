@@ -211,7 +211,7 @@ fn wait(child: &mut Child, wishes: &Wishes, fabric: &Fabric) -> Result<(), Error
             child.wait().map_err(trouble)?;
             return Ok(());
         }
-        std::thread::sleep(Duration::from_millis(20));
+        std::thread::sleep(Duration::from_millis(50));
     }
 }
 
