@@ -12,33 +12,12 @@ use serde_json::{Value, json};
 use super::Shared;
 
 /// The built-in kinds whose objects are collected. All custom kinds are, too.
-static COLLECTED: &[&LazyLock<Arc<Resource>>] = &[
-    &resources::PODS,
-    &resources::NODES,
-    &resources::NAMESPACES,
-    &resources::SERVICES,
-    &resources::ENDPOINTS,
-    &resources::SERVICE_ACCOUNTS,
-    &resources::CONFIG_MAPS,
-    &resources::SECRETS,
-    &resources::REPLICATION_CONTROLLERS,
-    &resources::PERSISTENT_VOLUMES,
-    &resources::PERSISTENT_VOLUME_CLAIMS,
-    &resources::DEPLOYMENTS,
-    &resources::REPLICA_SETS,
-    &resources::DAEMON_SETS,
-    &resources::STATEFUL_SETS,
-    &resources::CONTROLLER_REVISIONS,
-    &resources::JOBS,
-    &resources::CRON_JOBS,
-    &resources::ENDPOINT_SLICES,
-    &resources::LEASES,
-    &resources::POD_DISRUPTION_BUDGETS,
-    &resources::CERTIFICATE_SIGNING_REQUESTS,
-    &resources::STORAGE_CLASSES,
-    &resources::CLUSTER_ROLES,
-    &resources::CUSTOM_RESOURCE_DEFINITIONS,
-];
+static COLLECTED: LazyLock<Vec<Arc<Resource>>> = LazyLock::new(|| {
+    let mut kinds = resources::Registry::builtin().stored();
+    // Events expire instead.
+    kinds.retain(|kind| kind.supports("watch") && !kind.expires);
+    kinds
+});
 
 fn stores(shared: &Shared) -> Vec<Arc<Store>> {
     COLLECTED
