@@ -283,11 +283,11 @@ pub struct Play {
     pub engine: Engine,
 }
 
-/// The default for `verify --jobs`. Runs mostly wait: it took eight per processor to keep two
-/// processors busy. More than 32 is untested.
+/// The default for `verify --jobs`. Four runs keep a processor busy; with eight, the extra idle
+/// clusters made it 30% slower. More than 32 is untested.
 fn verify_jobs() -> usize {
     let processors = std::thread::available_parallelism().map_or(1, usize::from);
-    (8 * processors).min(32)
+    (4 * processors).min(32)
 }
 
 #[derive(Debug, Group)]
@@ -308,7 +308,7 @@ pub struct Verify {
     /// Seed for the labs' variables [default: random]
     #[arg(long)]
     pub seed: Option<u64>,
-    /// Number of cases to run in parallel [default: 8 per processor, at most 32]
+    /// Number of cases to run in parallel [default: 4 per processor, at most 32]
     #[arg(long, default_value_t = verify_jobs(), hide_default_value = true)]
     pub jobs: usize,
     /// Output format
