@@ -38,6 +38,7 @@ fn applet(name: &OsStr) -> Option<Applet> {
         "nft" => network::run_nft,
         "calico" | "flannel" | "host-local" | "portmap" | "ptp" => network::run_plugin,
         "calico-node" => network::run_calico_node,
+        "tigera-operator" => network::run_tigera_operator,
         "flanneld" => network::run_flanneld,
         "service" => sandbox::run_service,
         "systemctl" => sandbox::run_systemctl,

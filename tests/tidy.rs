@@ -163,6 +163,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "kube/api",
             "kube/client",
             "kube/component",
+            "node/depot",
             "node/sandbox",
         ],
     ),

@@ -2,7 +2,8 @@
 
 /// One file of an add-on.
 pub struct Manifest {
-    /// The add-on's name in `[cluster]`, or `kube-proxy` or `coredns`, which every cluster has.
+    /// The add-on's name in `[cluster]`. Every cluster has `kube-proxy` and `coredns`, and only
+    /// students install `tigera-operator`.
     pub addon: &'static str,
     /// Where its project publishes it, without `https://`. `*` stands for any one path segment,
     /// such as a version. Empty if it can't be downloaded.
@@ -34,6 +35,11 @@ impl Manifest {
     }
 }
 
+/// Calico in `kube-system`. Its operator installs the same objects in another namespace.
+pub const CALICO: &str = include_str!("addons/calico.yaml");
+/// The operator's CustomResourceDefinitions, which it also applies itself.
+pub const TIGERA_CRDS: &str = include_str!("addons/tigera-crds.yaml");
+
 /// All manifests, in the order in which they are installed.
 pub const MANIFESTS: &[Manifest] = &[
     // Services
@@ -61,7 +67,25 @@ pub const MANIFESTS: &[Manifest] = &[
             "raw.githubusercontent.com/projectcalico/calico/*/manifests/calico.yaml",
             "docs.projectcalico.org/manifests/calico.yaml",
         ],
-        text: include_str!("addons/calico.yaml"),
+        text: CALICO,
+        ready: "",
+    },
+    Manifest {
+        addon: "tigera-operator",
+        urls: &["raw.githubusercontent.com/projectcalico/calico/*/manifests/operator-crds.yaml"],
+        text: TIGERA_CRDS,
+        ready: "",
+    },
+    Manifest {
+        addon: "tigera-operator",
+        urls: &["raw.githubusercontent.com/projectcalico/calico/*/manifests/tigera-operator.yaml"],
+        text: include_str!("addons/tigera-operator.yaml"),
+        ready: "",
+    },
+    Manifest {
+        addon: "tigera-operator",
+        urls: &["raw.githubusercontent.com/projectcalico/calico/*/manifests/custom-resources.yaml"],
+        text: include_str!("addons/tigera-installation.yaml"),
         ready: "",
     },
     Manifest {

@@ -56,7 +56,8 @@ pub fn look_up(url: &str, machine: &str) -> Answer {
     }
     if url.starts_with("https://raw.githubusercontent.com/projectcalico/calico/") {
         return Answer::Refused(
-            "kubedrill's Calico has no operator; install it with manifests/calico.yaml".into(),
+            "kubedrill has only Calico's calico.yaml, operator-crds.yaml, tigera-operator.yaml and \
+             custom-resources.yaml".into(),
         );
     }
     let served = BASES

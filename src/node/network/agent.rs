@@ -110,7 +110,7 @@ impl Agent {
 
 /// Waits a few seconds for kube-proxy, which starts at the same time. A connection that is opened
 /// before the API's Service works would hang until it times out.
-async fn await_service(client: &Client) {
+pub async fn await_service(client: &Client) {
     const STEP: Duration = Duration::from_millis(25);
     let url = client.url();
     for _ in 0..200 {

@@ -12,6 +12,7 @@ mod iproute;
 mod load_balancer;
 mod netfilter;
 pub mod nft;
+mod operator;
 mod policy;
 mod proxy;
 
@@ -22,4 +23,5 @@ pub use flanneld::run_flanneld;
 pub use iproute::{run_ip, run_ss};
 pub use load_balancer::run as run_load_balancer;
 pub use nft::command::run as run_nft;
+pub use operator::run as run_tigera_operator;
 pub use proxy::run as run_kube_proxy;
