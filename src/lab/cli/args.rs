@@ -283,8 +283,8 @@ pub struct Play {
     pub engine: Engine,
 }
 
-/// The default for `verify --jobs`. Four runs keep a processor busy; with eight, the extra idle
-/// clusters made it 30% slower. More than 32 is untested.
+/// The default for `verify --jobs`. Four runs keep a processor busy, and eight are no faster. More
+/// than 32 is untested.
 fn verify_jobs() -> usize {
     let processors = std::thread::available_parallelism().map_or(1, usize::from);
     (4 * processors).min(32)
