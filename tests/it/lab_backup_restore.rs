@@ -158,15 +158,16 @@ const NO_BACKUPS: &[(&str, &str, &str)] = &[
     ),
     ("a directory", "mkdir $F", "a directory"),
     ("a FIFO", "mkfifo $F", "a FIFO"),
+    // `look` would time out if the grader read these.
     (
-        "10 GB of nothing",
-        "truncate -s 10000000000 $F",
-        "10000000000 bytes that are not an etcd database",
+        "1 TB of nothing",
+        "truncate -s 1000000000000 $F",
+        "1000000000000 bytes that are not an etcd database",
     ),
     (
-        "a snapshot blown up to 10 GB",
-        "cp $GOOD $F; truncate -s 10000000032 $F",
-        "a file of 10000000032 bytes instead of the snapshot's ",
+        "a snapshot blown up to 1 TB",
+        "cp $GOOD $F; truncate -s 1000000000032 $F",
+        "a file of 1000000000032 bytes instead of the snapshot's ",
     ),
     (
         "the API's objects",
@@ -185,24 +186,17 @@ GOOD=/root/good.db
 kubectl create deployment before --image=nginx --replicas=2 >/dev/null </dev/null
 etcdctl snapshot save $GOOD >/dev/null 2>&1 </dev/null
 look() {
-  local begun=$(date +%s%N)
   timeout 30 check --format json >/root/verdict </dev/null
-  echo; echo @@ $(( ($(date +%s%N) - begun) / 1000000 )); cat /root/verdict; echo; echo @@
+  echo; echo @@; cat /root/verdict; echo; echo @@
   rm -rf $F
 }
 ";
 
-/// The verdicts that `look` printed, with the milliseconds that they took.
-fn verdicts(printed: &str) -> Vec<(u64, Value)> {
-    let mut pieces = printed.split("\n@@");
-    let mut found = Vec::new();
-    pieces.next();
-    while let (Some(piece), Some(_)) = (pieces.next(), pieces.next()) {
-        let (millis, json) = piece.split_once('\n').expect("a verdict");
-        let millis = millis.trim().parse().expect("milliseconds");
-        found.push((millis, serde_json::from_str(json).unwrap_or(Value::Null)));
-    }
-    found
+/// The verdicts that `look` printed.
+fn verdicts(printed: &str) -> Vec<Value> {
+    let pieces = printed.split("\n@@").skip(1).step_by(2);
+    let parse = |json| serde_json::from_str(json).unwrap_or(Value::Null);
+    pieces.map(parse).collect()
 }
 
 fn check_of<'a>(report: &'a Value, task: &str) -> &'a Value {
@@ -238,22 +232,18 @@ fn what_is_no_backup_is_called_what_it_is() {
     let verdicts = verdicts(&ended.stdout);
     assert_eq!(verdicts.len(), NO_BACKUPS.len() + 1, "{ended:?}");
     let mut wrong = Vec::new();
-    for ((what, _, says), (millis, report)) in NO_BACKUPS.iter().zip(&verdicts) {
+    for ((what, _, says), report) in NO_BACKUPS.iter().zip(&verdicts) {
         let check = check_of(report, "snapshot");
         let found = check["found"].as_str().unwrap_or_default();
         if check["verdict"] != "failed" || !found.starts_with(says) {
             wrong.push(format!("{what}: {check}, not {says:?}"));
-        }
-        // Reading 10 GB takes much longer, even if they are holes.
-        if *millis > 5000 {
-            wrong.push(format!("{what}: the grade took {millis} ms"));
         }
         // What else is right stays right.
         if check_of(report, "workload")["verdict"] != "passed" {
             wrong.push(format!("{what}: {}", check_of(report, "workload")));
         }
     }
-    let good = &verdicts[NO_BACKUPS.len()].1;
+    let good = &verdicts[NO_BACKUPS.len()];
     if check_of(good, "snapshot")["verdict"] != "passed" {
         wrong.push(format!("the good one: {}", check_of(good, "snapshot")));
     }

@@ -1,12 +1,29 @@
 //! Honest and hostile submissions: each gets a grade or a limit error, and none affects the host or
 //! the next submission.
 
-use std::fs;
+use std::{fs, process::Command};
+
+use serde_json::Value;
 
 use crate::support::{Home, Host, Running, run};
 
-/// The script, how many points it gets of the two, and what is said of it.
-const SUBMISSIONS: &[(&str, &str, u64, &str)] = &[
+/// A name, the script, its hundredths of the two points, and part of the report's remark.
+type Submission = (&'static str, &'static str, u64, &'static str);
+
+/// Only the time limit ends these.
+const ENDLESS: &[Submission] = &[
+    (
+        "waits",
+        "kubectl create configmap owner -n team --from-literal=name=$owner; exec sleep 1000",
+        200,
+        "ran for more than",
+    ),
+    // The memory limit may come first.
+    ("forks", "b() { b | b & }; b; sleep 1000", 0, "more than"),
+];
+
+/// These end by themselves or at another limit, however long that takes.
+const SUBMISSIONS: &[Submission] = &[
     (
         "right",
         "kubectl create configmap owner -n team --from-literal=name=$owner",
@@ -16,12 +33,6 @@ const SUBMISSIONS: &[(&str, &str, u64, &str)] = &[
     ("empty", "", 0, ""),
     ("exits", "exit 3", 0, ""),
     ("no-text", "\u{0}\u{1}\u{2}", 0, ""),
-    (
-        "waits",
-        "kubectl create configmap owner -n team --from-literal=name=$owner; exec sleep 1000",
-        200,
-        "ran for more than",
-    ),
     ("prints", "exec yes", 0, "printed more than 1 MiB"),
     (
         "fills",
@@ -31,17 +42,16 @@ const SUBMISSIONS: &[(&str, &str, u64, &str)] = &[
     ),
     (
         "hungry",
-        "a=$(head -c 900M /dev/zero | tr '\\0' x); sleep 100",
+        "dd if=/dev/zero bs=900M count=1 | sleep 1000",
         0,
         "MiB of memory",
     ),
     (
         "fills-memory",
-        "mkdir -p '/mnt/a b'; mount -t tmpfs none '/mnt/a b'; head -c 900M /dev/zero >'/mnt/a b/fill'; sleep 100",
+        "mkdir -p '/mnt/a b'; mount -t tmpfs none '/mnt/a b'; head -c 900M /dev/zero >'/mnt/a b/fill'; sleep 1000",
         0,
         "MiB of memory",
     ),
-    ("forks", "b() { b | b & }; b; sleep 1000", 0, "more than"),
     (
         "leaves-a-daemon",
         "setsid sleep 1000 & kubectl create configmap owner -n team --from-literal=name=$owner",
@@ -88,48 +98,52 @@ const SUBMISSIONS: &[(&str, &str, u64, &str)] = &[
     ),
 ];
 
-#[test]
-fn every_submission_is_graded_and_nothing_is_left() {
-    let before = Host::now();
-    let home = Home::new();
-    let lab = home.path().join("labs/small");
-    home.command(["new"]).arg(&lab).assert().success();
-    let results = home.path().join("results");
+/// Grades `submissions` and checks their reports. Returns the command and what it printed.
+fn grade_all(home: &Home, submissions: &[Submission], time_limit_s: u64) -> (Command, Value) {
     let mut grade = home.kubedrill([
         "grade",
+        "labs/small",
+        "--results=results",
         "--format=json",
         "--jobs=2",
-        "--time-limit=20",
         "--output-limit=1",
         "--memory-limit=800",
         "--disk-limit=400",
     ]);
-    grade.arg("--results").arg(&results).arg(&lab);
-    for (name, script, ..) in SUBMISSIONS {
-        let file = home.path().join(format!("{name}.sh"));
-        fs::write(&file, script).expect("written");
-        grade.arg("--submission").arg(format!("{name}.sh"));
+    grade.arg(format!("--time-limit={time_limit_s}"));
+    for (name, script, ..) in submissions {
+        let file = format!("{name}.sh");
+        fs::write(home.path().join(&file), script).expect("written");
+        grade.arg("--submission").arg(file);
     }
-    let first = run(&mut grade, "");
-    assert!(matches!(first.status, 1 | 3), "{first:?}");
-    let graded: serde_json::Value = serde_json::from_str(&first.stdout).expect("JSON");
-    for ((name, _, hundredths, remark), one) in
-        SUBMISSIONS.iter().zip(graded.as_array().expect("a list"))
-    {
+    let ended = run(&mut grade, "");
+    assert!(matches!(ended.status, 1 | 3), "{ended:?}");
+    let graded: Value = serde_json::from_str(&ended.stdout).expect("JSON");
+    for (index, (name, _, hundredths, remark)) in submissions.iter().enumerate() {
+        let one = &graded[index];
         let report = &one["report"];
         let said = report["remark"].as_str().unwrap_or_default();
-        // A remark of hungry processes may come before that of the time.
         assert!(said.contains(remark), "{name}: {one:#}");
         assert_eq!(said.is_empty(), remark.is_empty(), "{name}: {one:#}");
         assert_eq!(report["earned_hundredths"], *hundredths, "{name}: {one:#}");
     }
+    (grade, graded)
+}
+
+#[test]
+fn every_submission_is_graded_and_nothing_is_left() {
+    let before = Host::now();
+    let home = Home::new();
+    home.command(["new", "labs/small"]).assert().success();
+    grade_all(&home, ENDLESS, 20);
+    let (mut grade, graded) = grade_all(&home, SUBMISSIONS, 0);
     home.await_quiet();
     assert_eq!(before, Host::now());
 
     // What has a grade is not run again.
     // What could not be looked at is, and may take another time.
     let second = run(&mut grade, "");
-    let again: serde_json::Value = serde_json::from_str(&second.stdout).expect("JSON");
+    let again: Value = serde_json::from_str(&second.stdout).expect("JSON");
     assert_eq!(again[0], graded[0]);
     assert!(second.stderr.contains("right.sh: reusing"), "{second:?}");
 }
