@@ -12,10 +12,13 @@ use serde_json::{Value, json};
 use super::history::{History, REVISION_LABEL};
 use super::rollout::resolve;
 use super::workload::{self, Workload, count, set_counts};
-use super::{Shared, active, available, finished, owner, template};
+use super::{Shared, available, finished, owner, template};
 
 const NODE_TERMS: &str =
     "spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms";
+
+/// The longest wait before a failed Pod is replaced.
+const MAX_BACKOFF_S: i64 = 15 * 60;
 
 /// Starts the controller.
 pub fn start(shared: &Arc<Shared>) {
@@ -70,7 +73,21 @@ async fn sync(daemon: &mut Workload) -> Result<()> {
     outcome
 }
 
-async fn execute(daemon: &Workload, plan: Plan<'_>, hash: &str) -> Result<()> {
+async fn execute(daemon: &mut Workload, plan: Plan<'_>, hash: &str) -> Result<()> {
+    for (node, pod) in plan.finished {
+        let place = format!("{} on node {node}", object::key(pod));
+        if text(pod, "status.phase") == "Succeeded" {
+            let message = format!("Found succeeded daemon pod {place}, will try to delete it");
+            daemon.note("SucceededDaemonPod", &message);
+        } else if let Some(time) = back_off(&daemon.object, &mut daemon.memory[node], daemon.now) {
+            daemon.wake_at(time);
+            continue;
+        } else {
+            let message = format!("Found failed daemon pod {place}, will try to kill it");
+            daemon.warn("FailedDaemonPod", &message);
+        }
+        daemon.delete_pod(pod).await?;
+    }
     for pod in plan.delete {
         daemon.delete_pod(pod).await?;
     }
@@ -80,6 +97,22 @@ async fn execute(daemon: &Workload, plan: Plan<'_>, hash: &str) -> Result<()> {
             .await?;
     }
     Ok(())
+}
+
+/// Until when a node's failed Pod must stay, or `None` to delete it now. The wait doubles each time,
+/// so that a kubelet that rejects the Pod isn't flooded. `last` remembers the previous deletion.
+fn back_off(daemon: &Value, last: &mut Value, now: i64) -> Option<i64> {
+    let generation = at(daemon, "metadata.generation");
+    let previous = int(last, "time").zip(int(last, "delay_s"));
+    let previous = previous
+        .filter(|(time, _)| last["generation"] == *generation && now - time <= 2 * MAX_BACKOFF_S);
+    let delay_s = match previous {
+        Some((time, delay_s)) if now < time + delay_s => return Some(time + delay_s),
+        Some((_, delay_s)) => MAX_BACKOFF_S.min(2 * delay_s),
+        None => 1,
+    };
+    *last = json!({"generation": generation, "time": now, "delay_s": delay_s});
+    None
 }
 
 /// Adds the tolerations that keep DaemonSet Pods on unhealthy nodes.
@@ -170,6 +203,8 @@ struct Plan<'a> {
     /// The nodes that get a Pod.
     create: Vec<&'a str>,
     delete: Vec<&'a Value>,
+    /// Pods that have ended and must make way for new ones, with their nodes.
+    finished: Vec<(&'a str, &'a Value)>,
 }
 
 fn plan<'a>(daemon: &Value, slots: &Slots<'a>, hash: &str, now: i64) -> Plan<'a> {
@@ -197,7 +232,9 @@ fn plan<'a>(daemon: &Value, slots: &Slots<'a>, hash: &str, now: i64) -> Plan<'a>
             let has_room = surging || old.or(new).is_none();
             let is_new = object::label(pod, REVISION_LABEL) == hash;
             let kept = if is_new { &mut new } else { &mut old };
-            if slot.tolerated && active(pod) && has_room && kept.is_none() {
+            if slot.tolerated && finished(pod) {
+                plan.finished.push((node, pod));
+            } else if slot.tolerated && has_room && kept.is_none() {
                 *kept = Some(pod);
             } else {
                 plan.delete.push(pod);
@@ -267,7 +304,7 @@ mod tests {
         #[rustfmt::skip]
         let table = [
             ("", "1, 1, 7", "+0 +2 -1 -7"),
-            ("", "0 failed, 1, 2", "-0"),
+            ("", "0 failed, 1, 2 succeeded, 7 failed", "-7 !0 !2"),
             ("", "0 old, 1 old, 2 old", "-0"),
             ("", "0 old deleted, 1 old, 2 old", ""),
             ("", "1 old, 2 old", "+0"),
@@ -291,7 +328,26 @@ mod tests {
                     .iter()
                     .map(|pod| object::name(pod)[1..].to_owned()),
             );
+            steps.extend(plan.finished.iter().map(|(node, _)| format!("!{node}")));
             assert_eq!(steps.join(" "), expected, "{spec}: {state}");
+        }
+    }
+
+    #[test]
+    fn failed_pods_are_replaced_less_and_less_often() {
+        let daemon = |generation: i64| json!({"metadata": {"generation": generation}});
+        let mut last = Value::Null;
+        let deletions = (0..3000).filter(|now| back_off(&daemon(1), &mut last, *now).is_none());
+        assert_eq!(
+            Vec::from_iter(deletions),
+            [0, 1, 3, 7, 15, 31, 63, 127, 255, 511, 1023, 1923, 2823]
+        );
+        assert_eq!(back_off(&daemon(1), &mut last, 3000), Some(3723));
+        // A change to the DaemonSet starts over, and so does a long time without failures.
+        for (generation, now) in [(2, 3000), (1, 5000)] {
+            let mut last = last.clone();
+            assert_eq!(back_off(&daemon(generation), &mut last, now), None);
+            assert_eq!(back_off(&daemon(generation), &mut last, now), Some(now + 1));
         }
     }
 }
