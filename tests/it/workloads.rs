@@ -1,7 +1,9 @@
-//! Jobs, CronJobs, StatefulSets, DaemonSets and endpoints, compared with kube-controller-manager.
+//! Jobs, CronJobs, StatefulSets, DaemonSets, endpoints and volumes, compared with
+//! kube-controller-manager.
 //!
-//! Each scenario in `workloads.rows` has a namespace, and an object in it named `w`. The answer to
-//! a step is how the namespace has changed once it has settled. The test plays the kubelet.
+//! Each scenario in `workloads.rows` has a namespace, and an object in it named `w`. Volumes have
+//! no namespace, so `volumes.rows` is a single scenario. The answer to a step is what has changed
+//! once everything has settled. The test plays the kubelet.
 //!
 //! | step | meaning |
 //! |---|---|
@@ -10,6 +12,8 @@
 //! | `ready POD`, `restart POD`, `exit POD CODE`, `disrupt POD` | writes the status of an unfinished Pod whose name starts with POD |
 //! | `pod pN [SPEC]` | creates an unready Pod with the address 192.0.2.N |
 //! | `endpoints SUBSETS` | writes the Endpoints `w` |
+//! | `volume NAME SPEC`, `claim NAME SPEC` | creates one, by default with 1Gi and ReadWriteOnce |
+//! | `post PLURAL FIELDS`, `patch PLURAL/NAME FIELDS` | creates or patches any object |
 //! | `reap` | finishes the deletion of terminating Pods |
 //! | `delete PLURAL NAME [POLICY]` | deletes an object whose name starts with NAME |
 //! | `kubectl ARGS` | also records the output; in live mode, this is Google's kubectl |
@@ -34,8 +38,10 @@ const QUIET: Duration = Duration::from_secs(5);
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// Early enough for every back-off to have expired.
 const LONG_AGO: &str = "2020-01-01T00:00:00Z";
-const CONTROLLERS: &str = "--controllers=job,cronjob,statefulset,daemonset,ttl-after-finished,\
+const WORKLOAD_CONTROLLERS: &str = "--controllers=job,cronjob,statefulset,daemonset,ttl-after-finished,\
     garbagecollector,pvc-protection,endpoint,endpointslice,endpointslicemirroring";
+const VOLUME_CONTROLLERS: &str = "--controllers=persistentvolume-binder,ephemeral-volume,\
+    pv-protection,pvc-protection,garbagecollector";
 const TEMPLATE: &str = "metadata: {labels: {app: w}}, \
     spec: {containers: [{name: c, image: v1, args: ['a && b > c']}]}";
 
@@ -71,13 +77,18 @@ struct Scenario<'a> {
 impl<'a> Scenario<'a> {
     /// `path` starts with a plural.
     fn call(&self, method: &str, path: &str, body: &Value) -> Value {
-        let group = match path.split('/').next() {
-            Some("jobs" | "cronjobs") => "apis/batch",
-            Some("statefulsets" | "daemonsets" | "controllerrevisions") => "apis/apps",
-            Some("endpointslices") => "apis/discovery.k8s.io",
-            _ => "api",
+        let own = format!("v1/namespaces/{}", self.namespace);
+        let base = match path.split('/').next() {
+            Some("jobs" | "cronjobs") => format!("apis/batch/{own}"),
+            Some("statefulsets" | "daemonsets" | "controllerrevisions") => {
+                format!("apis/apps/{own}")
+            }
+            Some("endpointslices") => format!("apis/discovery.k8s.io/{own}"),
+            Some("storageclasses") => "apis/storage.k8s.io/v1".into(),
+            Some("persistentvolumes") => "api/v1".into(),
+            _ => format!("api/{own}"),
         };
-        let path = format!("/{group}/v1/namespaces/{}/{path}", self.namespace);
+        let path = format!("/{base}/{path}");
         call(self.server, method, &path, body)
     }
 
@@ -103,6 +114,9 @@ impl<'a> Scenario<'a> {
                 self.call("DELETE", &path, &json!({"propagationPolicy": policy}));
             }
             "pod" => self.create_pod(first, more),
+            "volume" | "claim" => self.create_storage(verb, first, more),
+            "post" => _ = self.call("POST", first, &yaml(more)),
+            "patch" => _ = self.call("MERGE", first, &yaml(more)),
             "endpoints" => {
                 let metadata = "metadata: {name: w, labels: {a: b}}";
                 self.call(
@@ -142,6 +156,23 @@ impl<'a> Scenario<'a> {
         }
         let object = json!({"metadata": {"name": "w"}, "spec": merge_patch(&spec, &yaml(fields))});
         self.call("POST", kind, &object);
+    }
+
+    fn create_storage(&mut self, verb: &str, name: &str, fields: &str) {
+        self.kind = "persistentvolumes";
+        let (plural, own) = match verb {
+            "volume" => (
+                self.kind,
+                "capacity: {storage: 1Gi}, hostPath: {path: /mnt/v}",
+            ),
+            _ => (
+                "persistentvolumeclaims",
+                "resources: {requests: {storage: 1Gi}}",
+            ),
+        };
+        let spec = yaml(&format!("accessModes: [ReadWriteOnce], {own}"));
+        let object = json!({"metadata": {"name": name}, "spec": merge_patch(&spec, &yaml(fields))});
+        self.call("POST", plural, &object);
     }
 
     fn create_pod(&self, name: &str, fields: &str) {
@@ -213,6 +244,10 @@ impl<'a> Scenario<'a> {
                 );
             }
             "controllerrevisions" => show("revision"),
+            _ if self.kind == "persistentvolumes" => {
+                show("spec.claimRef spec.volumeName spec.storageClassName");
+                show("status.phase status.message status.accessModes status.capacity");
+            }
             _ => show("status"),
         }
         let name = mask_names(object::name(object));
@@ -247,6 +282,7 @@ impl<'a> Scenario<'a> {
             "statefulsets" => &["controllerrevisions", "persistentvolumeclaims"],
             "daemonsets" => &["controllerrevisions"],
             "services" => &["endpoints", "endpointslices"],
+            "persistentvolumes" => &["persistentvolumeclaims"],
             _ => &[],
         };
         let mut lines = Vec::new();
@@ -304,7 +340,9 @@ impl<'a> Scenario<'a> {
     /// Returns the steps with their answers, up to the first that differs from the recording.
     fn run(mut self, steps: &'a str, recorded: Option<&Transcript>) -> Vec<(String, String)> {
         let namespace = json!({"metadata": {"name": self.namespace}});
-        call(self.server, "POST", "/api/v1/namespaces", &namespace);
+        if self.namespace != "default" {
+            call(self.server, "POST", "/api/v1/namespaces", &namespace);
+        }
         let mut answers = Vec::new();
         for (number, step) in steps
             .lines()
@@ -366,21 +404,27 @@ fn wanted_node(pod: &Value) -> Option<&str> {
     required["nodeSelectorTerms"][0]["matchFields"][0]["values"][0].as_str()
 }
 
-fn start_manager(server: &Server, side: Side) -> Running {
+fn start_manager(server: &Server, side: Side, controllers: &str) -> Running {
     let (program, first) = match side {
-        Side::Theirs => (built::reference("k1.34/kube-controller-manager"), "-v=1"),
+        Side::Theirs => (
+            built::reference("k1.34/kube-controller-manager"),
+            "--pvclaimbinder-sync-period=1s",
+        ),
         Side::Ours => (support::program(), "kube-controller-manager"),
     };
     let mut command = Command::new(program);
     command
         .args([
             first,
-            CONTROLLERS,
+            controllers,
             "--secure-port=0",
             "--leader-elect=false",
         ])
         .args(["--use-service-account-credentials", "--kubeconfig"])
         .arg(server.kubeconfig("system:kube-controller-manager"));
+    if side == Side::Theirs {
+        command.arg("-v=1");
+    }
     let mut manager = Running::start(&mut command);
     if side == Side::Theirs {
         manager.await_text("Proceeding to collect garbage");
@@ -388,7 +432,7 @@ fn start_manager(server: &Server, side: Side) -> Running {
     manager
 }
 
-fn run(side: Side, recorded: Option<&Transcript>) -> Transcript {
+fn run(side: Side, table: &str, controllers: &str, recorded: Option<&Transcript>) -> Transcript {
     let setup = Setup {
         flags: &["--disable-admission-plugins=ServiceAccount,TaintNodesByCondition"],
         ..Setup::default()
@@ -396,8 +440,9 @@ fn run(side: Side, recorded: Option<&Transcript>) -> Transcript {
     let server = &Server::start(side, &setup);
     let node = json!({"metadata": {"name": "n1"}});
     call(server, "POST", "/api/v1/nodes", &node);
-    let (manager, kubeconfig) = (start_manager(server, side), &server.kubeconfig(ADMIN));
-    let table = rows::read("../workloads").replace("\n  ", " ");
+    let manager = start_manager(server, side, controllers);
+    let kubeconfig = &server.kubeconfig(ADMIN);
+    let table = rows::read(&format!("../{table}")).replace("\n  ", " ");
     let mut transcript = Transcript::default();
     thread::scope(|scope| {
         let threads = table.split("\n\n").map(|block| {
@@ -424,8 +469,18 @@ fn run(side: Side, recorded: Option<&Transcript>) -> Transcript {
     transcript
 }
 
+fn compare(table: &str, controllers: &str) {
+    let record = || run(Side::Theirs, table, controllers, None);
+    let theirs = built::recorded(&format!("controllers/{table}"), record);
+    run(Side::Ours, table, controllers, Some(&theirs)).assert_matches(&theirs);
+}
+
 #[test]
 fn controllers_act_like_the_reference() {
-    let theirs = built::recorded("controllers/workloads", || run(Side::Theirs, None));
-    run(Side::Ours, Some(&theirs)).assert_matches(&theirs);
+    compare("workloads", WORKLOAD_CONTROLLERS);
+}
+
+#[test]
+fn volumes_are_bound_and_reclaimed_as_by_the_reference() {
+    compare("volumes", VOLUME_CONTROLLERS);
 }

@@ -313,18 +313,11 @@ pub fn table(
 
 /// Of the default StorageClasses in a list, only the newest takes effect.
 fn is_default_class(class: &Value, list: &[Value]) -> bool {
-    let marked = |class: &Value, prefix: &str| {
-        object::annotation(class, &format!("{prefix}.kubernetes.io/is-default-class")) == "true"
-    };
     match text(class, "kind") {
-        "IngressClass" => marked(class, "ingressclass"),
-        "StorageClass" => {
-            let defaults = list
-                .iter()
-                .rev()
-                .filter(|c| marked(c, "storageclass") || marked(c, "storageclass.beta"));
-            defaults.max_by_key(|class| text(class, "metadata.creationTimestamp")) == Some(class)
+        "IngressClass" => {
+            object::annotation(class, "ingressclass.kubernetes.io/is-default-class") == "true"
         }
+        "StorageClass" => crate::volumes::default_class(list.iter()) == Some(class),
         _ => false,
     }
 }

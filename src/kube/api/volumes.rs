@@ -1,6 +1,6 @@
 //! Which PersistentVolumes suit a claim and a node (`k8s.io/component-helpers/storage`, 1.37).
 
-use std::cmp::Ordering;
+use std::cmp::{Ordering, Reverse};
 use std::sync::Arc;
 
 use serde_json::{Value, json};
@@ -9,6 +9,46 @@ use crate::object::{self, at, list, set, text};
 use crate::placement::selects;
 use crate::quantity::Quantity;
 use crate::selector::LabelSelector;
+
+/// The name of the claim behind one of a Pod's volumes. An ephemeral volume has its own.
+pub fn claim_name(pod: &Value, volume: &Value) -> Option<String> {
+    if volume["ephemeral"].is_object() {
+        return Some(format!("{}-{}", object::name(pod), text(volume, "name")));
+    }
+    let name = at(volume, "persistentVolumeClaim.claimName").as_str();
+    name.map(str::to_owned)
+}
+
+/// The names of all claims that a Pod uses.
+pub fn claim_names(pod: &Value) -> impl Iterator<Item = String> {
+    let volumes = list(pod, "spec.volumes").iter();
+    volumes.filter_map(|volume| claim_name(pod, volume))
+}
+
+/// Checks that the claim of an ephemeral volume was created for this Pod.
+///
+/// # Errors
+/// The claim only happens to have that name.
+pub fn check_owner(pod: &Value, claim: &Value) -> Result<(), String> {
+    if object::controller_of(claim).is_some_and(|owner| text(owner, "uid") == object::uid(pod)) {
+        return Ok(());
+    }
+    let (claim, pod) = (object::key(claim), object::key(pod));
+    Err(format!(
+        "PVC {claim} was not created for pod {pod} (pod is not owner)"
+    ))
+}
+
+/// The newest of the StorageClasses that are marked as the default; of equally old ones, the first.
+pub fn default_class<'a>(classes: impl Iterator<Item = &'a Value>) -> Option<&'a Value> {
+    let is_default = |class: &&Value| {
+        ["storageclass", "storageclass.beta"].iter().any(|prefix| {
+            object::annotation(class, &format!("{prefix}.kubernetes.io/is-default-class")) == "true"
+        })
+    };
+    let defaults = classes.filter(is_default);
+    defaults.min_by_key(|class| Reverse(text(class, "metadata.creationTimestamp")))
+}
 
 /// Whether the claim gets a volume only once a Pod that uses it is scheduled.
 pub fn waits_for_pod(claim: &Value, class: Option<&Value>) -> bool {
@@ -42,7 +82,7 @@ pub fn reserve(volume: &Value, claim: &Value) -> Value {
     owned
 }
 
-/// The smallest matching volume, preferring one that is reserved for the claim.
+/// For a claim that names no volume: the smallest that matches, preferring one reserved for it.
 pub fn best(claim: &Value, volumes: &[Arc<Value>]) -> Option<Arc<Value>> {
     let rank = |volume: &Value| (!is_reserved(volume), size(at(volume, "spec.capacity")));
     volumes
@@ -65,7 +105,8 @@ pub fn is_free_for(claim: &Value, volume: &Value) -> bool {
             && ["", object::uid(claim)].contains(&text(owner, "uid"))
 }
 
-/// The first of the claim's requirements that the volume doesn't meet.
+/// The first of the claim's requirements that the volume doesn't meet. A reserved volume may be of
+/// any class.
 pub fn mismatch(claim: &Value, volume: &Value) -> Option<&'static str> {
     let mode = |object| match text(object, "spec.volumeMode") {
         "" => "Filesystem",
@@ -74,7 +115,9 @@ pub fn mismatch(claim: &Value, volume: &Value) -> Option<&'static str> {
     let offers = |access| list(volume, "spec.accessModes").contains(access);
     if size(at(volume, "spec.capacity")) < size(at(claim, "spec.resources.requests")) {
         Some("requested PV is too small")
-    } else if text(claim, "spec.storageClassName") != text(volume, "spec.storageClassName") {
+    } else if !is_reserved(volume)
+        && text(claim, "spec.storageClassName") != text(volume, "spec.storageClassName")
+    {
         Some("storageClassName does not match")
     } else if mode(claim) != mode(volume) {
         Some("incompatible volumeMode")
@@ -87,11 +130,9 @@ pub fn mismatch(claim: &Value, volume: &Value) -> Option<&'static str> {
 
 fn fits(claim: &Value, volume: &Value) -> bool {
     let selector = at(claim, "spec.selector");
-    let is_wanted = match text(claim, "spec.volumeName") {
-        "" if selector.is_null() => true,
-        "" => LabelSelector::from_object(selector).matches(at(volume, "metadata.labels")),
-        named => named == object::name(volume),
-    };
+    let is_wanted = is_reserved(volume)
+        || selector.is_null()
+        || LabelSelector::from_object(selector).matches(at(volume, "metadata.labels"));
     is_wanted
         && is_free_for(claim, volume)
         && !object::deleting(volume)

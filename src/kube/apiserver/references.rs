@@ -1,6 +1,6 @@
 //! The objects that a Pod refers to.
 
-use kube_api::object::{self, at, list, text};
+use kube_api::object::{at, list, text};
 use serde_json::Value;
 
 /// The fields of a Pod's spec that hold containers, in the order in which Kubernetes visits them.
@@ -38,17 +38,6 @@ pub fn secrets(pod: &Value) -> Vec<&str> {
 /// The names of the ConfigMaps that a Pod uses.
 pub fn config_maps(pod: &Value) -> Vec<&str> {
     used(pod, "configMap")
-}
-
-/// The names of a Pod's claims, including those of ephemeral volumes.
-pub fn claims(pod: &Value) -> Vec<String> {
-    let claim = |volume: &Value| match volume.get("ephemeral") {
-        Some(_) => Some(format!("{}-{}", object::name(pod), text(volume, "name"))),
-        None => at(volume, "persistentVolumeClaim.claimName")
-            .as_str()
-            .map(str::to_owned),
-    };
-    list(pod, "spec.volumes").iter().filter_map(claim).collect()
 }
 
 /// The references that have the same shape for `secret` and `configMap`.

@@ -77,6 +77,11 @@ const CONTROLLERS: &[(&str, &str, Start)] = &[
         endpoints::mirroring::start,
     ),
     (
+        "ephemeral-volume",
+        "ephemeral-volume-controller",
+        volumes::ephemeral::start,
+    ),
+    (
         "garbage-collector",
         "generic-garbage-collector",
         garbage::start,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use kube_api::object::{self, list, set, text};
 use kube_api::resources::{self, Resource};
+use kube_api::volumes::claim_names;
 use kube_client::{Queue, Result, work};
 use serde_json::{Value, json};
 
@@ -24,7 +25,7 @@ pub fn start_claims(shared: &Arc<Shared>) {
         let gone = old.filter(|_| replaced);
         let idle = new.filter(|pod| text(pod, "spec.nodeName").is_empty());
         for pod in gone.into_iter().chain(idle) {
-            for claim in claims(pod) {
+            for claim in claim_names(pod) {
                 wake.add(format!("{}/{claim}", object::namespace(pod)));
             }
         }
@@ -62,20 +63,6 @@ fn protected(object: &Value, finalizer: &str) -> bool {
         .any(|f| f == finalizer)
 }
 
-/// The names of the claims that a Pod mounts.
-fn claims(pod: &Value) -> impl Iterator<Item = String> {
-    list(pod, "spec.volumes").iter().filter_map(|volume| {
-        let named = text(volume, "persistentVolumeClaim.claimName");
-        if !named.is_empty() {
-            Some(named.to_owned())
-        } else {
-            // An ephemeral volume has its own claim.
-            let own = volume.get("ephemeral").is_some();
-            own.then(|| format!("{}-{}", object::name(pod), text(volume, "name")))
-        }
-    })
-}
-
 /// Removes the finalizer from a deleted, unused object, and adds it to older objects that lack it.
 async fn sync(shared: &Shared, kind: &Arc<Resource>, finalizer: &str, key: &str) -> Result<()> {
     let store = shared.store(kind);
@@ -106,7 +93,7 @@ async fn in_use(shared: &Shared, object: &Value) -> Result<bool> {
     }
     let uses = |pod: &Value| {
         !text(pod, "spec.nodeName").is_empty()
-            && claims(pod).any(|name| name == object::name(object))
+            && claim_names(pod).any(|name| name == object::name(object))
     };
     let (pods, namespace) = (shared.store(&resources::PODS), object::namespace(object));
     if pods.in_namespace(namespace).iter().any(|pod| uses(pod)) {
@@ -115,18 +102,4 @@ async fn in_use(shared: &Shared, object: &Value) -> Result<bool> {
     // The local copy may not have the newest Pod yet.
     let now = shared.client.list(&pods.resource, namespace, "").await?;
     Ok(list(&now, "items").iter().any(uses))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_pod_uses_the_claims_it_names_and_those_made_for_it() {
-        let pod = json!({"metadata": {"name": "p"}, "spec": {"volumes": [
-            {"name": "a", "persistentVolumeClaim": {"claimName": "data"}},
-            {"name": "b", "emptyDir": {}},
-            {"name": "c", "ephemeral": {"volumeClaimTemplate": {}}}]}});
-        assert_eq!(claims(&pod).collect::<Vec<_>>(), ["data", "p-c"]);
-    }
 }

@@ -3,14 +3,18 @@
 
 use std::sync::Arc;
 
-use kube_api::object::{self, list, text};
-use kube_api::volumes::{best, is_reserved, is_usable_on, reserve, waits_for_pod};
+use kube_api::object::{self, list, strings, text};
+use kube_api::volumes::{
+    best, check_owner, claim_name, claim_names, is_reserved, is_usable_on, reserve, waits_for_pod,
+};
 use serde_json::Value;
 
 const UNBOUND: &str = "pod has unbound immediate PersistentVolumeClaims";
 const ELSEWHERE: &str = "node(s) didn't match PersistentVolume's node affinity";
 const NO_VOLUME: &str = "node(s) didn't find available persistent volumes to bind";
 const LOST: &str = "node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)";
+pub const IN_USE: &str = "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod \
+    access mode already in-use by another pod";
 
 /// The Pod's claims, or why they make it unschedulable on any node. `claim` looks one up by
 /// `namespace/name`, and `class` looks up a StorageClass.
@@ -19,16 +23,32 @@ pub fn of_pod(
     claim: impl Fn(&str) -> Option<Arc<Value>>,
     class: impl Fn(&str) -> Option<Arc<Value>>,
 ) -> Result<Vec<Arc<Value>>, String> {
-    let volumes = list(pod, "spec.volumes").iter();
-    let names = volumes.map(|volume| text(volume, "persistentVolumeClaim.claimName"));
     let mut claims = Vec::new();
-    for name in names.filter(|name| !name.is_empty()) {
-        let what = format!("persistentvolumeclaim \"{name}\"");
-        let Some(claim) = claim(&format!("{}/{name}", object::namespace(pod))) else {
-            return Err(format!("{what} not found"));
+    for volume in list(pod, "spec.volumes") {
+        let Some(name) = claim_name(pod, volume) else {
+            continue;
         };
+        let (what, is_ephemeral) = (
+            format!("persistentvolumeclaim \"{name}\""),
+            volume["ephemeral"].is_object(),
+        );
+        let Some(claim) = claim(&format!("{}/{name}", object::namespace(pod))) else {
+            return Err(match is_ephemeral {
+                true => format!("waiting for ephemeral volume controller to create the {what}"),
+                false => format!("{what} not found"),
+            });
+        };
+        if text(&claim, "status.phase") == "Lost" {
+            let volume = text(&claim, "spec.volumeName");
+            return Err(format!(
+                "{what} bound to non-existent persistentvolume {volume:?}"
+            ));
+        }
         if object::deleting(&claim) {
             return Err(format!("{what} is being deleted"));
+        }
+        if is_ephemeral {
+            check_owner(pod, &claim)?;
         }
         if !claims.contains(&claim) {
             claims.push(claim);
@@ -45,6 +65,15 @@ pub fn of_pod(
         true => Ok(claims),
         false => Err(UNBOUND.to_owned()),
     }
+}
+
+/// Whether `other` uses one of these claims that allows only one Pod.
+pub fn is_taken_by(claims: &[Arc<Value>], other: &Value) -> bool {
+    claims.iter().any(|claim| {
+        strings(claim, "spec.accessModes").any(|mode| mode == "ReadWriteOncePod")
+            && object::namespace(other) == object::namespace(claim)
+            && claim_names(other).any(|name| name == object::name(claim))
+    })
 }
 
 /// The volumes to update so that each of a Pod's claims has one on the node, or why that can't be.
@@ -100,6 +129,10 @@ mod tests {
             (
                 json!({"metadata": {"deletionTimestamp": "2026-01-01T00:00:00Z"}}),
                 Some("persistentvolumeclaim \"c\" is being deleted"),
+            ),
+            (
+                json!({"spec": {"volumeName": "v"}, "status": {"phase": "Lost"}}),
+                Some("persistentvolumeclaim \"c\" bound to non-existent persistentvolume \"v\""),
             ),
             (Value::Null, Some("persistentvolumeclaim \"c\" not found")),
         ] {

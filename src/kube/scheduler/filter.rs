@@ -147,7 +147,7 @@ fn refuse(
         return Some((lacking, fits_alone));
     }
     if let Some(why) = volume_conflict(node) {
-        return one(why.to_string());
+        return Some((vec![why.to_string()], why == crate::claims::IN_USE));
     }
     pod_affinity(pod, node, nodes, placed).map(|why| (vec![why.to_string()], why.contains("anti")))
 }

@@ -225,8 +225,11 @@ impl Scheduler {
         };
         let volumes = self.volumes.all();
         let reservations = |node: &Value| claims::reservations(&claims, &volumes, node);
-        let node = filter::choose(&pod, &nodes, &self.placed(), &|node| {
-            reservations(node).err()
+        let placed = self.placed();
+        let is_taken = (placed.iter()).any(|(other, _)| claims::is_taken_by(&claims, other));
+        let node = filter::choose(&pod, &nodes, &placed, &|node| match is_taken {
+            true => Some(claims::IN_USE),
+            false => reservations(node).err(),
         });
         let node = match node {
             Ok(node) => node,

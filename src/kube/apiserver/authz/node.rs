@@ -129,7 +129,7 @@ async fn related(caches: &Caches, node: &str, wanted: &Attributes) -> bool {
     let claimed = |namespace: &str, claim: &str| {
         pods.iter().any(|pod| {
             object::namespace(pod) == namespace
-                && references::claims(pod).iter().any(|own| own == claim)
+                && kube_api::volumes::claim_names(pod).any(|own| own == claim)
         })
     };
     let mut local = pods

@@ -8,7 +8,7 @@ use std::{
 
 use kube_api::object::{self, text};
 use kube_api::resources::{NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES};
-use kube_api::volumes::is_usable_on;
+use kube_api::volumes::{claim_name, is_usable_on};
 use serde_json::Value;
 
 use super::{Volume, files, fs_group, set_up_failed};
@@ -45,10 +45,7 @@ pub fn host_path(source: &Value) -> Result<PathBuf, String> {
 /// Sets up a `persistentVolumeClaim` or `ephemeral` volume.
 pub async fn claim(context: &Context, pod: &Value, spec: &Value) -> Result<Volume, String> {
     let (own, namespace) = (text(spec, "name"), object::namespace(pod));
-    let generated = format!("{}-{own}", object::name(pod));
-    let claim = spec["persistentVolumeClaim"]["claimName"]
-        .as_str()
-        .unwrap_or(&generated);
+    let claim = &claim_name(pod, spec).unwrap_or_default();
     let volume = bound_volume(context, namespace, claim).await.map_err(|why| {
         format!(
             "Unable to attach or mount volumes: unmounted volumes=[{own}], unattached volumes=[], failed to \
