@@ -137,6 +137,9 @@ pub struct Check {
     /// The node to check. Defaults to the task's node.
     #[serde(default)]
     pub node: String,
+    /// What a failed check says it expected, where the probe's own words would give away the answer.
+    #[serde(default)]
+    pub expected: String,
     /// The validated keys under the probe's name, as in `{"file": {"file": "/a", "mode": "0600"}}`.
     /// The crate `grade` defines the probes.
     #[schemars(skip)]

@@ -92,16 +92,23 @@ pub fn grade(
             let checks = task
                 .checks
                 .iter()
-                .map(|check| CheckReport {
-                    name: check.name.clone(),
-                    outcome: outcomes.next().unwrap_or_else(missing),
-                })
+                .map(|check| check_report(check, outcomes.next().unwrap_or_else(missing)))
                 .collect();
             let hints = hint_cost_percent.get(&task.id).copied().unwrap_or(0);
             TaskReport::new(&task.id, task.points, hints, checks)
         })
         .collect();
     Ok(report(lab, tasks))
+}
+
+fn check_report(check: &Check, mut outcome: Outcome) -> CheckReport {
+    if let Outcome::Failed { expected, .. } = &mut outcome
+        && !check.expected.is_empty()
+    {
+        expected.clone_from(&check.expected);
+    }
+    let name = check.name.clone();
+    CheckReport { name, outcome }
 }
 
 /// The report for a run whose nodes were stopped because it exceeded a limit.
