@@ -90,6 +90,16 @@ pub(crate) fn enter_scope() -> Option<PathBuf> {
     None
 }
 
+/// Whether labs get cgroups that limit memory, and whether those also limit CPU time. Finding out
+/// moves this process into a scope of its own.
+pub fn probe_cgroups() -> (bool, bool) {
+    let controllers =
+        enter_scope().map(|scope| fs::read_to_string(scope.join("cgroup.controllers")));
+    let controllers = controllers.and_then(|read| read.ok()).unwrap_or_default();
+    let has = |name| controllers.split_whitespace().any(|one| one == name);
+    (has("memory"), has("cpu"))
+}
+
 /// Lets the lab's root create cgroups in the scope, which holds this process and `child`.
 pub(crate) fn hand_over(scope: &Path, child: i32, (uid, gid): (u32, u32)) -> Result<()> {
     let what = || format!("set up {} ({SWITCH}=off does without)", scope.display());

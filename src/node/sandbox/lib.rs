@@ -37,6 +37,7 @@ use std::ffi::OsString;
 use std::path::Path;
 use std::process::ExitCode;
 
+pub use cgroup::probe_cgroups;
 pub use error::{Error, Preflight, Result};
 pub use fabric::{
     Fabric, Holder, NetworkView, NodeProcess, NodeState, maps_users, preflight, remove_session,

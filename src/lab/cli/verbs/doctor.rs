@@ -51,6 +51,8 @@ pub fn run() -> Result<u8, Error> {
         );
         say(Mark::Limited, "users", &words);
     }
+    let (mark, words) = limits();
+    say(mark, "limits", words);
     let home = Home::of_sessions()?;
     let needs = Needs::of(Cluster::default());
     match home.fits().and_then(|()| home.has_room(needs)) {
@@ -95,6 +97,25 @@ fn kernel_features() -> (Mark, String) {
             )
         }
         Err(error) => (Mark::Missing, error.to_string()),
+    }
+}
+
+fn limits() -> (Mark, &'static str) {
+    match sandbox::probe_cgroups() {
+        (true, true) => (
+            Mark::Ok,
+            "cgroups enforce the CPU and memory limits of Pods",
+        ),
+        (true, false) => (
+            Mark::Limited,
+            "CPU limits of Pods have no effect, because systemd doesn't delegate the controller \
+             `cpu`; every lab still works",
+        ),
+        (false, _) => (
+            Mark::Limited,
+            "without a cgroup from systemd, CPU limits of Pods have no effect, and memory limits \
+             are enforced by polling; every lab still works",
+        ),
     }
 }
 
