@@ -7,7 +7,7 @@ use std::time::Duration;
 use go::klog;
 use kube_api::object;
 use kube_api::resources::{self, Resource};
-use kube_client::{Client, Store};
+use kube_client::{Client, Recorder, Store};
 use net::http::{Handler, Server};
 use serde_json::Value;
 use tokio::sync::Notify;
@@ -30,8 +30,9 @@ pub struct Controller {
 }
 
 impl Controller {
-    /// Returns only if a port can't be opened.
-    pub async fn run(self, client: Client) -> Result<(), String> {
+    /// Returns only if a port can't be opened. `name` is the source of Events.
+    pub async fn run(self, name: &'static str, client: Client) -> Result<(), String> {
+        let (events, mut versions) = (Recorder::start(client.clone(), name), BTreeSet::new());
         let changed = Arc::new(Notify::new());
         let stores = self.watch(&client, &changed).await;
         let (mut sockets, mut logged) = (Sockets::default(), BTreeSet::new());
@@ -51,6 +52,7 @@ impl Controller {
                 .difference(&logged)
                 .for_each(|warning| klog::warning(warning));
             logged = plan.warnings;
+            versions = announce(&events, &plan.served, &versions);
             if let Some(port) = health_port.take() {
                 let ok: Handler =
                     Arc::new(|_| Box::pin(async { http::Response::new("ok".into()) }));
@@ -97,6 +99,15 @@ impl Controller {
         }
         stores
     }
+}
+
+/// Records an Event for each object whose resource version isn't `known`. Returns all their versions.
+fn announce(events: &Recorder, served: &[Value], known: &BTreeSet<String>) -> BTreeSet<String> {
+    let version = |item| object::resource_version(item).to_owned();
+    for item in served.iter().filter(|item| !known.contains(&version(item))) {
+        events.normal(item, "Sync", "Scheduled for sync");
+    }
+    served.iter().map(version).collect()
 }
 
 async fn write(

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube_api::object::{self, at, list, strings, text};
+use kube_api::resources::INGRESSES;
 use net::tls::{self, KeyPair, Names};
 use regex_lite::Regex;
 use serde_json::{Value, json};
@@ -141,6 +142,7 @@ impl<'a> Translator<'a> {
             return None;
         }
         self.plan.set_status("Ingress", ingress, status);
+        self.plan.served.push(INGRESSES.typed(ingress));
         Some(self.read_annotations(ingress))
     }
 

@@ -98,7 +98,7 @@ pub fn run_gateway(args: Vec<OsString>) -> ExitCode {
 }
 
 fn run(
-    name: &str,
+    name: &'static str,
     args: &[OsString],
     table: &[Flag],
     configure: fn(&FlagSet) -> Result<Controller>,
@@ -121,7 +121,7 @@ fn run(
     }
 }
 
-fn serve(name: &str, controller: Controller) -> Result<()> {
+fn serve(name: &'static str, controller: Controller) -> Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?;
@@ -129,7 +129,7 @@ fn serve(name: &str, controller: Controller) -> Result<()> {
         let client = Client::new(Config::in_cluster(name)?);
         go::klog::info_s("Creating API client", &[("host", &client.url())]);
         tokio::select! {
-            result = controller.run(client) => Ok(result?),
+            result = controller.run(name, client) => Ok(result?),
             () = component::terminated() => Ok(()),
         }
     })

@@ -23,6 +23,8 @@ pub struct Plan {
     pub writes: Vec<(Verb, &'static str, Value)>,
     /// Why something is refused or won't work. Each is logged when it first appears.
     pub warnings: BTreeSet<String>,
+    /// The Ingresses that are served. Each new version of one gets an Event.
+    pub served: Vec<Value>,
 }
 
 impl Plan {

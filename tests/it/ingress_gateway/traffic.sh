@@ -33,6 +33,7 @@ EOF
 
 ingress=$(kubectl get service -n ingress-nginx ingress-nginx-controller -o jsonpath='{.spec.clusterIP}')
 expect "$ingress" 'kubectl get ingress shop'
+expect 'nginx-ingress-controller  Scheduled for sync' 'kubectl describe ingress shop'
 expect 'real path=/inner' "visit $ingress https://shop.test/api"
 expect 'Location: https://shop.test/api' "visit $ingress http://shop.test/api"
 expect '502 Bad Gateway' "visit $ingress https://shop.test/closed"

@@ -11,6 +11,7 @@ kind: ClusterRole
 metadata: {name: ingress-nginx}
 rules:
 - {apiGroups: [""], resources: [secrets, services], verbs: [list, watch]}
+- {apiGroups: [""], resources: [events], verbs: [create, patch]}
 - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch]}
 - {apiGroups: [networking.k8s.io], resources: [ingresses, ingressclasses], verbs: [list, watch]}
 - {apiGroups: [networking.k8s.io], resources: [ingresses/status], verbs: [update]}
