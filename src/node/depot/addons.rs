@@ -5,8 +5,8 @@ pub struct Manifest {
     /// The add-on's name in `[cluster]`. Every cluster has `kube-proxy` and `coredns`, and only
     /// students install `tigera-operator`.
     pub addon: &'static str,
-    /// Where its project publishes it, without `https://`. `*` stands for any one path segment,
-    /// such as a version. Empty if it can't be downloaded.
+    /// Where its project publishes it, without `https://`. `*` stands for the rest of a path
+    /// segment, such as a version. Empty if it can't be downloaded.
     pub urls: &'static [&'static str],
     /// YAML. Without URLs, it may use the placeholders that [`Manifest::render`] fills in.
     pub text: &'static str,
@@ -76,6 +76,19 @@ pub const MANIFESTS: &[Manifest] = &[
         text: TIGERA_CRDS,
         ready: "",
     },
+    // Before 3.30, the operator's manifest included the definitions.
+    Manifest {
+        addon: "tigera-operator",
+        urls: &[
+            "raw.githubusercontent.com/projectcalico/calico/v3.2*/manifests/tigera-operator.yaml",
+        ],
+        text: concat!(
+            include_str!("addons/tigera-crds.yaml"),
+            "---\n",
+            include_str!("addons/tigera-operator.yaml")
+        ),
+        ready: "",
+    },
     Manifest {
         addon: "tigera-operator",
         urls: &["raw.githubusercontent.com/projectcalico/calico/*/manifests/tigera-operator.yaml"],
@@ -140,7 +153,10 @@ pub(crate) fn find(url: &str) -> Option<&'static Manifest> {
     let matches = |pattern: &&str| {
         let mut segments = pattern.split('/').zip(url.split('/'));
         pattern.split('/').count() == url.split('/').count()
-            && segments.all(|(wanted, given)| wanted == given || wanted == "*" && !given.is_empty())
+            && segments.all(|(wanted, given)| match wanted.strip_suffix('*') {
+                Some(prefix) => given.len() > prefix.len() && given.starts_with(prefix),
+                None => wanted == given,
+            })
     };
     MANIFESTS
         .iter()

@@ -99,6 +99,11 @@ impl Operator {
 
     /// Applies Calico's objects, and returns its DaemonSet.
     async fn install(&self, installation: &Value, owners: &Value) -> Result<Arc<Value>, String> {
+        if self.daemon_sets.get("kube-system/calico-node").is_some() {
+            return Err(format!(
+                "kubedrill's {NAME} can't take over from calico.yaml: delete its objects first"
+            ));
+        }
         let kubeadm = self
             .client
             .get(&CONFIG_MAPS, "kube-system", "kubeadm-config");

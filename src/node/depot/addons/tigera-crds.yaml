@@ -33,6 +33,7 @@ spec:
                       required: [cidr]
                       properties:
                         cidr: {type: string, description: Must be within kubeadm's podSubnet.}
+                        encapsulation: {type: string, enum: [IPIPCrossSubnet, IPIP, VXLAN, VXLANCrossSubnet, None]}
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
