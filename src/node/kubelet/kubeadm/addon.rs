@@ -1,5 +1,7 @@
 //! `kubeadm init phase addon`, which brings back a deleted or damaged CoreDNS or kube-proxy.
 
+use std::net::Ipv4Addr;
+
 use depot::addons::{MANIFESTS, Settings};
 use kube_api::{
     object::{self, text},
@@ -8,7 +10,7 @@ use kube_api::{
 use kube_client::Client;
 use serde_json::Value;
 
-use super::{cluster, line::Line};
+use super::{cluster, images, line::Line};
 
 /// Each add-on's command, and its name in messages.
 const ADDONS: [(&str, &str); 2] = [("coredns", "CoreDNS"), ("kube-proxy", "kube-proxy")];
@@ -27,30 +29,61 @@ pub fn install(name: &str, line: &Line) -> Result<String, String> {
         .enable_all()
         .build()
         .map_err(|error| error.to_string())?;
-    let configuration = runtime.block_on(configuration(&client))?;
+    let configuration = match &line.config {
+        Some(path) => read_configuration(path)?,
+        None => runtime.block_on(configuration(&client))?,
+    };
     let version = line.kubernetes_version.as_deref();
-    let version = version.unwrap_or(text(&configuration, "kubernetesVersion"));
+    let version = version.or(configuration["kubernetesVersion"].as_str());
+    let version = version.map_or(Ok(component::version()), images::parse_version)?;
     let pod_subnet = line.pod_network_cidr.as_deref();
+    let pod_subnet = pod_subnet.unwrap_or(text(&configuration, "networking.podSubnet"));
+    if !pod_subnet.is_empty() && !is_subnet(pod_subnet) {
+        return Err(format!(
+            "networking.podSubnet: Invalid value: {pod_subnet:?}: couldn't parse subnet"
+        ));
+    }
     let settings = Settings {
-        version: &format!("v{}", version.trim_start_matches('v')),
+        version: &version.to_string(),
         coredns_version: component::version().release.coredns,
         api_server: &client.url(),
-        pod_subnet: pod_subnet.unwrap_or(text(&configuration, "networking.podSubnet")),
+        pod_subnet,
     };
     let mut output = String::new();
     for (addon, title) in chosen {
-        for manifest in MANIFESTS.iter().filter(|one| one.addon == *addon) {
-            let objects = go::yaml::parse_documents(&manifest.render(&settings));
-            for object in objects.map_err(|error| error.to_string())? {
-                runtime.block_on(create_or_update(&client, &object))?;
-            }
+        let manifests = MANIFESTS.iter().filter(|one| one.addon == *addon);
+        let documents =
+            String::from_iter(manifests.map(|one| format!("---\n{}", one.render(&settings))));
+        if line.print_manifest {
+            output += &documents;
+            continue;
+        }
+        for object in go::yaml::parse_documents(&documents).map_err(|error| error.to_string())? {
+            runtime.block_on(create_or_update(&client, &object))?;
         }
         output += &format!("[addons] Applied essential addon: {title}\n");
     }
     Ok(output)
 }
 
-/// The ClusterConfiguration.
+fn is_subnet(text: &str) -> bool {
+    text.split_once('/').is_some_and(|(address, bits)| {
+        address.parse::<Ipv4Addr>().is_ok() && bits.parse::<u8>().is_ok_and(|bits| bits <= 32)
+    })
+}
+
+/// The ClusterConfiguration in a file; null if it has none.
+fn read_configuration(path: &str) -> Result<Value, String> {
+    let failed = |why| format!("unable to read config from {path:?} : {why}");
+    let file = std::fs::read_to_string(path)
+        .map_err(|error| failed(format!("open {path}: {}", go::errno(&error))))?;
+    let documents = go::yaml::parse_documents(&file).map_err(|error| failed(error.to_string()))?;
+    let mut documents = documents.into_iter();
+    let found = documents.find(|document| document["kind"] == "ClusterConfiguration");
+    Ok(found.unwrap_or_default())
+}
+
+/// The ClusterConfiguration in the cluster.
 async fn configuration(client: &Client) -> Result<Value, String> {
     let map = client
         .get(&CONFIG_MAPS, "kube-system", "kubeadm-config")

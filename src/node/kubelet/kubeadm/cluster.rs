@@ -24,7 +24,7 @@ pub fn client(line: &Line) -> Result<Client, String> {
 /// The lines that precede the output of `kubeadm certs PART`. Empty without a kubeconfig or with
 /// `--config`, since the API isn't queried then.
 pub fn preamble(part: &str, line: &Line) -> String {
-    let Some(client) = client(line).ok().filter(|_| !line.has_config) else {
+    let Some(client) = client(line).ok().filter(|_| line.config.is_none()) else {
         return String::new();
     };
     let failed = if is_there(client) {

@@ -6,16 +6,18 @@ use serde_json::json;
 
 use super::structured;
 
+/// Parses the value of `--kubernetes-version`.
+pub fn parse_version(text: &str) -> Result<Version, String> {
+    Version::from_tag(&format!("v{}", text.trim_start_matches('v')))
+        .ok_or_else(|| format!("kubedrill has no images for Kubernetes {text}"))
+}
+
 /// Lists the images for `--kubernetes-version` in the format `output`; empty means text.
 ///
 /// # Errors
 /// The format or the version is unknown.
 pub fn list(version: Option<&str>, output: &str) -> Result<String, String> {
-    let version = match version {
-        None => component::version(),
-        Some(text) => Version::from_tag(&format!("v{}", text.trim_start_matches('v')))
-            .ok_or_else(|| format!("kubedrill has no images for Kubernetes {text}"))?,
-    };
+    let version = version.map_or(Ok(component::version()), parse_version)?;
     let own = ["apiserver", "controller-manager", "scheduler", "proxy"]
         .map(|part| version.image(&format!("kube-{part}")));
     let release = component::version().release;

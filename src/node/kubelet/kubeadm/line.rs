@@ -10,9 +10,22 @@ const FLAGS: &[Flag] = &[
     Flag::new("kubeconfig", Kind::Text, "", ""),
     Flag::new("kubernetes-version", Kind::Text, "", ""),
     Flag::new("pod-network-cidr", Kind::Text, "", ""),
+    Flag::new("print-manifest", Kind::Bool, "false", ""),
     Flag::new("cert-dir", Kind::Text, PKI, ""),
     Flag::new("output", Kind::Text, "", "").short('o'),
     Flag::new("v", Kind::Level, "", "").short('v'),
+];
+
+/// Flags of the real `init phase addon`.
+const UNSUPPORTED: &[Flag] = &[
+    Flag::new("apiserver-advertise-address", Kind::Text, "", ""),
+    Flag::new("apiserver-bind-port", Kind::Text, "", ""),
+    Flag::new("control-plane-endpoint", Kind::Text, "", ""),
+    Flag::new("dry-run", Kind::Bool, "false", ""),
+    Flag::new("feature-gates", Kind::Text, "", ""),
+    Flag::new("image-repository", Kind::Text, "", ""),
+    Flag::new("service-cidr", Kind::Text, "", ""),
+    Flag::new("service-dns-domain", Kind::Text, "", ""),
 ];
 
 /// The parsed command line.
@@ -27,15 +40,16 @@ pub struct Line {
     pub pod_network_cidr: Option<String>,
     /// `--kubeconfig`.
     pub kubeconfig: Option<String>,
-    /// Whether `--config` was given. The file isn't read; the lab's configuration applies.
-    pub has_config: bool,
+    /// `--config`. Only `init phase addon` reads the file.
+    pub config: Option<String>,
+    pub print_manifest: bool,
     /// The first flag error. It is deferred, so that an unsupported command is reported first.
     pub trouble: Option<String>,
 }
 
 impl Line {
     pub fn parse(words: &[String]) -> Self {
-        let mut flags = FlagSet::new(FLAGS, &[]).allow_underscores();
+        let mut flags = FlagSet::new(FLAGS, UNSUPPORTED).allow_underscores();
         let mut trouble = flags.parse(words).err();
         let mut plain = flags.text_args();
         if trouble.is_some() {
@@ -49,6 +63,12 @@ impl Line {
         if flags.text("cert-dir").trim_end_matches('/') != PKI {
             trouble = Some(format!("--cert-dir: kubedrill only supports {PKI}"));
         }
+        if let Some(flag) = UNSUPPORTED.iter().find(|flag| flags.changed(flag.name)) {
+            trouble = Some(format!(
+                "kubedrill's kubeadm does not support --{}",
+                flag.name
+            ));
+        }
         let given = |name| flags.changed(name).then(|| flags.text(name).to_owned());
         Self {
             plain,
@@ -57,7 +77,8 @@ impl Line {
             kubernetes_version: given("kubernetes-version"),
             pod_network_cidr: given("pod-network-cidr"),
             kubeconfig: given("kubeconfig"),
-            has_config: flags.changed("config"),
+            config: given("config"),
+            print_manifest: flags.boolean("print-manifest"),
             trouble,
         }
     }
@@ -88,7 +109,7 @@ mod tests {
         }
         let parsed =
             parse("version --config=/x --kubeconfig /y -h --v 10 --cert-dir /etc/kubernetes/pki/");
-        assert!(parsed.has_config && parsed.wants_help);
+        assert!(parsed.config.is_some() && parsed.wants_help);
         assert_eq!(parsed.kubeconfig.as_deref(), Some("/y"));
         assert_eq!(parsed.trouble, None);
     }
@@ -97,6 +118,10 @@ mod tests {
     fn wrong_flags_are_named_as_pflag_names_them() {
         for (line, trouble) in [
             ("version --nope=1", "unknown flag: --nope"),
+            (
+                "init phase addon all --dry-run",
+                "kubedrill's kubeadm does not support --dry-run",
+            ),
             ("version -x", "unknown shorthand flag: 'x' in -x"),
             ("version -o", "flag needs an argument: 'o' in -o"),
             ("version --output", "flag needs an argument: --output"),
