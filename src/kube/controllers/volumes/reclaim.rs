@@ -63,7 +63,6 @@ impl Binder {
             return self.fail(volume, "VolumeFailedRecycle", why).await;
         };
         let (client, name) = (&self.shared.client, object::name(&pod).to_owned());
-        // The cache could still have the Pod of the volume's previous release.
         let pod = match client.get(&PODS, "default", &name).await {
             Err(error) if error.is_not_found() => client.create(&PODS, "default", pod).await?,
             found => found?,
@@ -72,6 +71,11 @@ impl Binder {
             return Ok(());
         }
         client.delete(&PODS, "default", &name, "", "").await?;
+        let released = text(volume, "status.lastPhaseTransitionTime");
+        if text(&pod, "metadata.creationTimestamp") < released {
+            // It was left over from an earlier claim. Its deletion triggers the next attempt.
+            return Ok(());
+        }
         if text(&pod, "status.phase") == "Failed" {
             let why = at(&pod, "status.message").as_str();
             let why = why.unwrap_or("pod failed, pod.Status.Message unknown");
