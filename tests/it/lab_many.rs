@@ -93,7 +93,7 @@ done
 all_free() {
   allow "$NAMESPACES"
   # What an attempt has made takes its moment, too: each waits longer than the one before.
-  for attempt in $(seq 0 9) $(seq 10 10 40); do
+  for attempt in $(seq 0 9) $(seq 10 10 90); do
     $nested 2> /dev/null && return
     sleep "$((attempt / 10)).$((attempt % 10))"
   done

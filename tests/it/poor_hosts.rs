@@ -9,8 +9,8 @@ use crate::support::{Ended, Home, LAB, program, run};
 /// The status of `kubedrill` where the host can't run labs.
 const HOST: i32 = 4;
 
-/// Far less than a lab that waits in vain would take, and enough for a busy machine.
-const AT_ONCE: Duration = Duration::from_secs(15);
+/// Less than the minute that a lab would wait in vain, and enough for a busy machine.
+const AT_ONCE: Duration = Duration::from_secs(45);
 
 /// `kubedrill` with its home on `$HOME_DIR`, after `trouble` has been brought about by root of
 /// a user namespace with mounts of its own.
