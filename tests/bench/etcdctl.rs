@@ -1,4 +1,4 @@
-//! `cargo bench --bench etcdctl`: runs our `etcdctl` and `etcdutl` alternately with Google's, and
+//! `cargo bench --bench etcdctl`: runs our `etcdctl` and `etcdutl` alternately with upstream's, and
 //! compares wall time and peak memory.
 //!
 //! Options after `--`: `--size 1G` for the snapshot, `--runs 5`, and `--program

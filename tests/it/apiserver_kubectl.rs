@@ -1,5 +1,5 @@
 //! Our API server, controllers and scheduler, driven by kubectl. In live mode, kubectl and
-//! etcd are Google's; otherwise they are ours.
+//! etcd are upstream's; otherwise they are ours.
 //!
 //! A thread stands in for the kubelet: it reports every scheduled Pod as running, and
 //! finishes deletions.
@@ -320,7 +320,7 @@ impl Cluster {
         let (conf, home) = (self.file("admin.conf"), self.file("kubelet"));
         self.kubelet = Some(std::thread::spawn(move || {
             let run = |args: &[&str]| {
-                // Polling with Google's kubectl would keep a core busy.
+                // Polling with upstream kubectl would keep a core busy.
                 let mut command = Command::new(env!("CARGO_BIN_EXE_kubedrill"));
                 command
                     .arg("kubectl")
@@ -525,7 +525,7 @@ fn kubectl_leads_a_deployment_through_its_life() {
 }
 
 #[test]
-#[ignore = "needs Google's kubectl 1.20"]
+#[ignore = "needs upstream kubectl 1.20"]
 fn kubectl_1_20_leads_a_deployment_through_its_life() {
     life_of_a_deployment("k1.20");
 }

@@ -1,4 +1,4 @@
-//! Users, roles and permissions: our etcd against Google's, live or recorded, through
+//! Users, roles and permissions: our etcd against upstream's, live or recorded, through
 //! `etcdctl` and the JSON gateway. Each must also enforce what the other has set up.
 //!
 //! To add a case, add a line to one of the tables.

@@ -1,4 +1,4 @@
-//! Test harness: clusters of our etcd and Google's over HTTP or HTTPS, and a client for their JSON
+//! Test harness: clusters of our etcd and upstream's over HTTP or HTTPS, and a client for their JSON
 //! gateway, health and metrics endpoints.
 
 use std::collections::BTreeSet;
@@ -31,7 +31,7 @@ pub enum Whose {
     Theirs,
     /// The reference's 3.4.
     Old,
-    /// Google's 3.6 or 3.7.
+    /// Upstream's 3.6 or 3.7.
     TheirsAt(Line),
     OursAt(Line),
 }
@@ -40,7 +40,7 @@ pub enum Whose {
 pub const SIDES: [Whose; 2] = [Whose::Theirs, Whose::Ours];
 
 impl Whose {
-    /// For a member that is not under test: Google's in live mode, ours otherwise.
+    /// For a member that is not under test: upstream's in live mode, ours otherwise.
     pub fn peer() -> Self {
         if testkit::is_live() {
             Self::Theirs

@@ -1,4 +1,4 @@
-//! Our server against Google's, live or recorded: the same requests must get the same bytes.
+//! Our server against upstream's, live or recorded: the same requests must get the same bytes.
 //!
 //! The tables in `etcd_conformance/` run on one and on three members, over HTTP and HTTPS.
 //! IDs, ports, terms and sizes are masked. A row is one line:

@@ -1,5 +1,5 @@
 //! Corruption checks: when a stopped member's database is altered, our etcd detects it and reacts
-//! like Google's.
+//! like upstream's.
 
 use std::collections::BTreeSet;
 use std::fs;

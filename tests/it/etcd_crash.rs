@@ -1,5 +1,5 @@
 //! Repeatedly kills one, two or all three `kubedrill etcd` members at random times under load. No
-//! acknowledged write may be lost, the members must converge, and every database must pass Google's
+//! acknowledged write may be lost, the members must converge, and every database must pass upstream's
 //! `etcdutl`.
 //!
 //! Single-member crashes are tested in the server crate. For a longer run:
@@ -186,7 +186,7 @@ pub fn expect_all(cluster: &Cluster, at: usize, acknowledged: &[String]) {
     assert!(lost.is_empty(), "m{at} lost {lost:?}; {}", cluster.logs());
 }
 
-/// Our `etcdutl` accepts every member's database. In live mode, Google's agrees with it.
+/// Our `etcdutl` accepts every member's database. In live mode, upstream's agrees with it.
 fn expect_sound_files(cluster: &mut Cluster) {
     (0..MEMBERS).for_each(|at| cluster.kill(at));
     for at in 0..MEMBERS {

@@ -1,4 +1,4 @@
-//! Moves data directories between our etcd and Google's, including from 3.4 to ours. Covers
+//! Moves data directories between our etcd and upstream's, including from 3.4 to ours. Covers
 //! membership changes, leases, compaction and defragmentation, after a clean shutdown or `kill -9`.
 
 use std::fs;
@@ -136,7 +136,7 @@ fn hand_over(cluster: &mut Cluster, to: Whose, gently: bool) {
 }
 
 #[test]
-#[ignore = "needs Google's programs to open our files"]
+#[ignore = "needs upstream programs to open our files"]
 fn a_directory_goes_to_the_other_and_back() {
     for (first, second) in [(Ours, Theirs), (Theirs, Ours)] {
         for gently in [true, false] {
@@ -172,7 +172,7 @@ fn a_directory_goes_to_the_other_and_back() {
 /// Three members become the other kind one after the other, some of them killed, while
 /// clients write, and then back.
 #[test]
-#[ignore = "needs Google's etcd as a cluster member"]
+#[ignore = "needs upstream etcd as a cluster member"]
 fn a_cluster_changes_kind_member_by_member() {
     let plan = Plan {
         flags: SNAPSHOTS,
@@ -205,7 +205,7 @@ fn a_cluster_changes_kind_member_by_member() {
 
 /// What 3.4 leaves, ours and the reference's 3.5 take over alike.
 #[test]
-#[ignore = "needs Google's etcd 3.4 and 3.5"]
+#[ignore = "needs upstream etcd 3.4 and 3.5"]
 fn a_directory_of_3_4_is_taken_over() {
     for gently in [true, false] {
         let plan = Plan {

@@ -1,4 +1,4 @@
-//! Data directories with missing, replaced or moved files. Like Google's etcd, a member either
+//! Data directories with missing, replaced or moved files. Like upstream etcd, a member either
 //! serves the data or refuses to start without modifying anything.
 
 use std::fs;

@@ -6,7 +6,7 @@ use crate::etcd_cluster::{PATIENCE, SIDES, Whose};
 use crate::etcd_process::{Process, Site, plain, url};
 use crate::name_server::{HOST, INSIDE, in_a_network, serve_names};
 
-/// The second member and the service are always ours, so Google's member has to agree with them.
+/// The second member and the service are always ours, so upstream's member has to agree with them.
 #[test]
 fn a_discovery_service_forms_a_cluster() {
     testkit::compare("etcd/discovery", SIDES, |whose| {
@@ -58,7 +58,7 @@ fn a_discovery_service_forms_a_cluster() {
 }
 
 #[test]
-#[ignore = "needs `ip` and Google's etcd"]
+#[ignore = "needs `ip` and upstream etcd"]
 fn srv_records_form_a_mixed_cluster() {
     if std::env::var_os(INSIDE).is_none() {
         return in_a_network("etcd_discovery::srv_records_form_a_mixed_cluster");

@@ -1,4 +1,4 @@
-//! Compares less common server flags with Google's etcd.
+//! Compares less common server flags with upstream etcd.
 
 use std::fs;
 use std::io::{Read as _, Write as _};

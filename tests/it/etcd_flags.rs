@@ -1,4 +1,4 @@
-//! Passes every flag, environment variable and configuration key of Google's `etcd` to both
+//! Passes every flag, environment variable and configuration key of upstream's `etcd` to both
 //! implementations, with a value that is invalid for most of them.
 
 use std::collections::BTreeSet;
@@ -70,7 +70,7 @@ fn etcd(side: Side, words: &[String], variable: Option<(&str, &str)>) -> Output 
     command.output().expect("etcd runs")
 }
 
-/// The flags of Google's etcd.
+/// The flags of upstream etcd.
 fn names() -> BTreeSet<String> {
     let help = etcd(Side::Theirs, &["--help".into()], None);
     let text = String::from_utf8_lossy(&help.stdout).into_owned();

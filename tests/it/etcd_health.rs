@@ -1,4 +1,4 @@
-//! Compares `grpc.health.v1.Health` with Google's etcd, for healthy and unhealthy members.
+//! Compares `grpc.health.v1.Health` with upstream etcd, for healthy and unhealthy members.
 
 use std::future::Future;
 use std::time::Duration;

@@ -254,7 +254,7 @@ fn take_over(files: &Path, line: Line, server: Maker, restorer: Maker) -> Transc
 }
 
 #[test]
-fn googles_files_are_served_upgraded_and_refused() {
+fn upstream_files_are_served_upgraded_and_refused() {
     for line in [V3_6, V3_7] {
         let name = format!("etcd-{}", line.name());
         testkit::built::compare(&format!("{name}/refusals"), [THEIRS, OURS], |maker| {
@@ -345,14 +345,14 @@ mod built_referees {
     use super::*;
 
     #[test]
-    #[ignore = "needs Google's etcd 3.5, 3.6 and 3.7"]
-    fn one_member_of_ours_is_upgraded_among_googles() {
+    #[ignore = "needs upstream etcd 3.5, 3.6 and 3.7"]
+    fn one_member_of_ours_is_upgraded_among_upstream() {
         upgrade_and_downgrade([OURS, THEIRS, THEIRS], &Plan::default());
     }
 
     #[test]
-    #[ignore = "needs Google's etcd 3.5, 3.6 and 3.7"]
-    fn one_member_of_googles_is_upgraded_among_ours() {
+    #[ignore = "needs upstream etcd 3.5, 3.6 and 3.7"]
+    fn one_member_of_upstream_is_upgraded_among_ours() {
         let plan = Plan {
             flags: &["--snapshot-count=10"],
             ..Plan::default()
@@ -362,7 +362,7 @@ mod built_referees {
     }
 
     #[test]
-    #[ignore = "needs Google's etcd 3.5, 3.6 and 3.7"]
+    #[ignore = "needs upstream etcd 3.5, 3.6 and 3.7"]
     fn each_side_serves_and_refuses_the_others_files() {
         for line in [V3_6, V3_7] {
             let [theirs, ours] = [(THEIRS, OURS), (OURS, THEIRS)].map(|(server, other)| {

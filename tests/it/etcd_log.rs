@@ -1,4 +1,4 @@
-//! Whatever Google's etcd logs at info level in a member's life, ours logs too, with the same
+//! Whatever upstream etcd logs at info level in a member's life, ours logs too, with the same
 //! fields. The order isn't compared: both log from several threads.
 
 use std::collections::BTreeSet;

@@ -1,4 +1,4 @@
-//! Compares `/metrics` with Google's etcd after the same requests.
+//! Compares `/metrics` with upstream etcd after the same requests.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Read as _, Write as _};

@@ -1,4 +1,4 @@
-//! Mixed clusters of our etcd and Google's: elections, replication, lease renewal, compaction,
+//! Mixed clusters of our etcd and upstream's: elections, replication, lease renewal, compaction,
 //! leadership transfer, joining by snapshot, and losing any one member. All must end with the same
 //! hash.
 
@@ -132,7 +132,7 @@ fn leases(cluster: &Cluster) {
 }
 
 #[test]
-#[ignore = "needs Google's etcd as a cluster member"]
+#[ignore = "needs upstream etcd as a cluster member"]
 fn whoever_leads_all_agree() {
     for cast in CASTS {
         let cluster = Cluster::start(&cast, &Plan::default());
@@ -149,7 +149,7 @@ fn whoever_leads_all_agree() {
 }
 
 #[test]
-#[ignore = "needs Google's etcd as a cluster member"]
+#[ignore = "needs upstream etcd as a cluster member"]
 fn the_loss_of_any_one_is_survived_and_made_up_for_by_snapshot() {
     for cast in CASTS {
         let plan = Plan {
@@ -176,7 +176,7 @@ fn the_loss_of_any_one_is_survived_and_made_up_for_by_snapshot() {
 
 /// The snapshot says what was to be compacted; nobody tells its receiver again.
 #[test]
-#[ignore = "needs Google's etcd as a cluster member"]
+#[ignore = "needs upstream etcd as a cluster member"]
 fn a_compaction_on_its_way_is_finished_by_who_got_it_in_a_snapshot() {
     for first in [Ours, Theirs] {
         let flags = [SNAPSHOTS, &["--experimental-compaction-batch-limit=1"]].concat();
@@ -205,7 +205,7 @@ fn a_compaction_on_its_way_is_finished_by_who_got_it_in_a_snapshot() {
 }
 
 #[test]
-#[ignore = "needs Google's etcd as a cluster member"]
+#[ignore = "needs upstream etcd as a cluster member"]
 fn newcomers_of_either_kind_join_by_snapshot_are_promoted_moved_and_removed() {
     for (first, newcomers) in [(Ours, [Theirs, Ours]), (Theirs, [Ours, Theirs])] {
         let plan = Plan {
@@ -286,7 +286,7 @@ fn newcomers_of_either_kind_join_by_snapshot_are_promoted_moved_and_removed() {
 }
 
 #[test]
-#[ignore = "needs Google's etcd as a cluster member"]
+#[ignore = "needs upstream etcd as a cluster member"]
 fn peers_of_both_kinds_demand_certificates_of_each_other() {
     for cast in CASTS {
         let plan = Plan {

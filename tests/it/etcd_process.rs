@@ -10,7 +10,7 @@ use tempfile::NamedTempFile;
 use crate::etcd_cluster::{Answer, Endpoint, PATIENCE, Whose, eventually};
 use crate::support::free_port;
 
-/// Makes Google's etcd elect itself sooner.
+/// Makes upstream etcd elect itself sooner.
 pub const QUICK: &str = "--heartbeat-interval=20 --election-timeout=200 --unsafe-no-fsync";
 
 /// Killed when it is dropped.

@@ -1,4 +1,4 @@
-//! Compares `etcd gateway` and `etcd grpc-proxy` with Google's. The members are always ours.
+//! Compares `etcd gateway` and `etcd grpc-proxy` with upstream's. The members are always ours.
 
 use std::process::Command;
 
@@ -221,7 +221,7 @@ fn the_grpc_proxy_has_a_namespace_and_a_cache() {
                 ),
             );
         }
-        // Google's proxy serves what root has read to anybody.
+        // Upstream's proxy serves what root has read to anybody.
         let cached = ctl(&site, port, "get a --consistency=s --user=ann:pw");
         assert_eq!(cached.contains("permission denied"), whose == Whose::Ours);
         seen
@@ -243,7 +243,7 @@ fn watches_are_coalesced_and_survive_a_restart() {
                     .ok_or_else(|| watcher.log())
             })
         };
-        // Google's proxy has a watch of its own, so only ours is counted.
+        // Upstream's proxy has a watch of its own, so only ours is counted.
         let await_watches = |count: &str| {
             eventually("the number of watches", || {
                 let found = metric(

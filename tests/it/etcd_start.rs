@@ -1,4 +1,4 @@
-//! Compares startup with Google's etcd: systemd notification,  advertised URLs, and
+//! Compares startup with upstream etcd: systemd notification,  advertised URLs, and
 //! generating and reloading certificates.
 
 use std::fs;
@@ -232,7 +232,7 @@ fn said(whose: Whose, route: &str, flags: &[&str]) -> Vec<Value> {
 }
 
 #[test]
-#[ignore = "needs `ip` and Google's etcd"]
+#[ignore = "needs `ip` and upstream etcd"]
 fn the_machines_own_host_is_advertised_alike() {
     let link = "ip link add d0 type veth peer name d1; ip link set d0 up; ip link set d1 up";
     let route = format!(

@@ -1,7 +1,7 @@
-//! Our `etcdctl` and `etcdutl` against Google's, live or recorded: the same command lines
+//! Our `etcdctl` and `etcdutl` against upstream's, live or recorded: the same command lines
 //! must give the same standard output, standard error and exit status.
 //!
-//! Each side gets its own member (Google's in live mode, ours otherwise), so rows may change
+//! Each side gets its own member (upstream's in live mode, ours otherwise), so rows may change
 //! data. IDs, ports, times and durations are masked. A row is a line in one of the tables:
 //! variables, the command line and, after `<<<`, its standard input.
 //!
@@ -401,7 +401,7 @@ fn leases_read_the_same() {
 
 /// Nothing but the reference on one side, nothing but ours on the other.
 #[test]
-#[ignore = "needs Google's etcd; without it, this is `a_conversation_reads_the_same`"]
+#[ignore = "needs upstream etcd; without it, this is `a_conversation_reads_the_same`"]
 fn a_conversation_with_our_own_member_reads_the_same() {
     let [theirs, ours] = SIDES.map(|side| {
         let member = Member::start_as(side, &[]);
@@ -668,7 +668,7 @@ fn files_are_read_and_made_the_same() {
 }
 
 #[test]
-#[ignore = "needs Google's programs to open our files"]
+#[ignore = "needs upstream programs to open our files"]
 fn a_snapshot_saved_by_our_etcdctl_is_read_the_same() {
     let source = tempfile::tempdir().unwrap();
     save_databases(source.path());

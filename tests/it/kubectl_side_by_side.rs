@@ -1,4 +1,4 @@
-//! Our `kubectl` against Google's 1.37, live or recorded: the same command lines must give
+//! Our `kubectl` against upstream's 1.37, live or recorded: the same command lines must give
 //! the same standard output, standard error and exit status.
 //!
 //! Each side gets its own instance of our API server, so rows may change objects. Ages, UIDs,
@@ -32,7 +32,7 @@ const NAME: &str = "ns-sample";
 
 /// What `TIMEOUT` stands for. On a busy machine a short timeout can expire before the first
 /// response, so the next one is tried if the answer isn't the recorded one. None is a whole
-/// number of seconds, where it would race with the polling of Google's kubectl.
+/// number of seconds, where it would race with the polling of upstream kubectl.
 const TIMEOUTS: [&str; 4] = ["700ms", "2700ms", "5700ms", "20700ms"];
 
 /// Our API server and its etcd.
@@ -178,7 +178,7 @@ impl Server {
             .env("TMPDIR", dir)
             .env("KUBE_EDITOR", "sed -i s/nginx:./nginx:9/")
             .env("TZ", "UTC")
-            // Google's kubectl spends a quarter of its short life collecting garbage.
+            // Upstream kubectl spends a quarter of its short life collecting garbage.
             .env("GOGC", "off")
             .current_dir(dir);
         for word in words(line) {

@@ -1,5 +1,5 @@
 //! The lab `etcd-backup-restore` from a student's point of view: its solutions with our programs
-//! and with Google's, and the many files that people mistake for a backup.
+//! and with upstream's, and the many files that people mistake for a backup.
 
 use serde_json::Value;
 
@@ -33,40 +33,40 @@ fn etcdutl_solves_it() {
     solve("etcdutl.sh", &[]);
 }
 
-const GOOGLES_CLIENTS: [(&str, &str); 3] = [
+const UPSTREAM_CLIENTS: [(&str, &str); 3] = [
     ("--etcdctl", "3.5/etcdctl"),
     ("--etcdutl", "3.5/etcdutl"),
     ("--kubectl", "k1.37/kubectl"),
 ];
 
 #[test]
-#[ignore = "runs the lab on Google's programs"]
-fn googles_etcdctl_and_kubectl_solve_it() {
-    solve("etcdctl.sh", &GOOGLES_CLIENTS);
+#[ignore = "runs the lab on upstream programs"]
+fn upstream_etcdctl_and_kubectl_solve_it() {
+    solve("etcdctl.sh", &UPSTREAM_CLIENTS);
 }
 
 #[test]
-#[ignore = "runs the lab on Google's programs"]
-fn googles_etcdutl_and_kubectl_solve_it() {
-    solve("etcdutl.sh", &GOOGLES_CLIENTS);
+#[ignore = "runs the lab on upstream programs"]
+fn upstream_etcdutl_and_kubectl_solve_it() {
+    solve("etcdutl.sh", &UPSTREAM_CLIENTS);
 }
 
 #[test]
-#[ignore = "runs the lab on Google's programs"]
-fn googles_older_etcdctl_solves_it() {
+#[ignore = "runs the lab on upstream programs"]
+fn upstream_older_etcdctl_solves_it() {
     solve("etcdctl.sh", &[("--etcdctl", "3.4/etcdctl")]);
 }
 
 #[test]
-#[ignore = "runs the lab on Google's programs"]
-fn it_is_solved_on_googles_etcd() {
+#[ignore = "runs the lab on upstream programs"]
+fn it_is_solved_on_upstream_etcd() {
     solve("etcdctl.sh", &[("--etcd", "3.5/etcd")]);
 }
 
 #[test]
-#[ignore = "runs the lab on Google's programs"]
-fn it_is_solved_with_everything_of_google() {
-    let mut engine = GOOGLES_CLIENTS.to_vec();
+#[ignore = "runs the lab on upstream programs"]
+fn it_is_solved_with_all_upstream_programs() {
+    let mut engine = UPSTREAM_CLIENTS.to_vec();
     engine.push(("--etcd", "3.5/etcd"));
     solve("etcdutl.sh", &engine);
 }
@@ -332,6 +332,6 @@ fn a_learner_in_a_terminal_sees_tasks_hints_and_grades() {
 
 #[test]
 fn an_ordinary_user_too() {
-    // Google's programs may lie where only root reads.
-    again_as_an_ordinary_user(module_path!(), &["google"]);
+    // Upstream programs may lie where only root reads.
+    again_as_an_ordinary_user(module_path!(), &["upstream"]);
 }

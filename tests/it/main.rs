@@ -1,4 +1,4 @@
-//! Integration tests that span several crates: the program as people use it, compared with Google's
+//! Integration tests that span several crates: the program as people use it, compared with upstream's
 //! programs, run in namespaces, interrupted and killed.
 
 mod apiserver_conformance;

@@ -21,7 +21,7 @@ fn traffic_reaches_the_right_pods() {
     );
 }
 
-/// Runs `reference.sh` with Google's kube-proxy and Debian's nft, or with ours.
+/// Runs `reference.sh` with upstream kube-proxy and Debian's nft, or with ours.
 fn transcript(is_reference: bool) -> Transcript {
     let lab = Lab::start("workers = 0\nnetwork = 'none'");
     let bash = |script: &str| {

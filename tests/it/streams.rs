@@ -1,4 +1,4 @@
-//! kubectl and crictl on running containers, compared with Google's, live or recorded.
+//! kubectl and crictl on running containers, compared with upstream's, live or recorded.
 //!
 //! Each side gets its own lab. A row of `streams/*.rows` is a line of bash in which `k` is the
 //! program under test; `kubectl` and `crictl` are always ours. `streams/setup.sh` creates the Pods
@@ -43,7 +43,7 @@ const MASKS: &[(&str, &str)] = &[
     (r"Forwarding from \[::1\].*\n", ""),
 ];
 
-/// Runs rows with Google's `program`, or with ours if there is no `referee`.
+/// Runs rows with upstream's `program`, or with ours if there is no `referee`.
 fn answers(program: &str, referee: Option<PathBuf>, rows: &str) -> Transcript {
     let rows = Vec::from_iter(
         rows.lines()
@@ -110,7 +110,7 @@ fn kubectl_reaches_containers() {
 }
 
 #[test]
-#[ignore = "needs Google's kubectl 1.20, which speaks SPDY, and 1.32"]
+#[ignore = "needs upstream kubectl 1.20, which speaks SPDY, and 1.32"]
 fn older_kubectl_reaches_containers() {
     let rows = Vec::from_iter(KUBECTL.lines().filter(|row| row.ends_with(PORTABLE))).join("\n")
         + WITHOUT_NOTICES;

@@ -40,7 +40,7 @@ pub fn labs() -> PathBuf {
 
 pub use testkit::{free_port, reference};
 
-/// A program that a test only needs as a client or a server, such as `3.5/etcd`: Google's
+/// A program that a test only needs as a client or a server, such as `3.5/etcd`: upstream's
 /// in live mode, ours otherwise.
 pub fn peer(path: &str) -> Command {
     if testkit::is_live() {

@@ -16,7 +16,7 @@
 //! | `post PLURAL FIELDS`, `patch PLURAL/NAME FIELDS` | creates or patches any object |
 //! | `reap` | finishes the deletion of terminating Pods |
 //! | `delete PLURAL NAME [POLICY]` | deletes an object whose name starts with NAME |
-//! | `kubectl ARGS` | also records the output; in live mode, this is Google's kubectl |
+//! | `kubectl ARGS` | also records the output; in live mode, this is upstream kubectl |
 
 use std::process::Command;
 use std::sync::LazyLock;

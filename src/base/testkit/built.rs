@@ -21,7 +21,7 @@ pub fn is_live() -> bool {
 pub fn reference(program: &str) -> PathBuf {
     assert!(
         is_live(),
-        "this test needs Google's {program}: run .ci/build-referees once, then set \
+        "this test needs upstream's {program}: run .ci/build-referees once, then set \
          KUBEDRILL_REFERENCE=built"
     );
     match program.starts_with("debian/") {

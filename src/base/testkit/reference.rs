@@ -64,7 +64,7 @@ pub(crate) fn record_command() -> String {
 pub fn reference(program: &str) -> PathBuf {
     assert!(
         is_live(),
-        "this test needs Google's {program}: run .ci/reference-binaries once, then set \
+        "this test needs upstream's {program}: run .ci/reference-binaries once, then set \
          KUBEDRILL_REFERENCE=live"
     );
     reference_for_benchmark(program)

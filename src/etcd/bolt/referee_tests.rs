@@ -189,7 +189,7 @@ fn ours(path: &Path) -> Db {
 }
 
 #[test]
-#[ignore = "needs Google's programs to open our files"]
+#[ignore = "needs upstream programs to open our files"]
 fn files_cross_over_between_the_reference_and_this_engine() {
     let directory = tempfile::tempdir().unwrap();
     let path = db_path(directory.path());
@@ -277,7 +277,7 @@ fn status_unlocked(db: &Db, path: &Path) -> Status {
 }
 
 #[test]
-#[ignore = "needs Google's programs to open our files"]
+#[ignore = "needs upstream programs to open our files"]
 fn the_reference_accepts_a_long_free_list_that_was_written_here() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("db");
@@ -308,7 +308,7 @@ fn the_reference_accepts_a_long_free_list_that_was_written_here() {
 }
 
 #[test]
-#[ignore = "needs Google's programs to open our files"]
+#[ignore = "needs upstream programs to open our files"]
 fn the_reference_finds_the_same_faults() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("db");
@@ -362,7 +362,7 @@ fn the_reference_finds_the_same_faults() {
 }
 
 #[test]
-#[ignore = "needs Google's programs to open our files"]
+#[ignore = "needs upstream programs to open our files"]
 fn what_a_killed_member_leaves_is_sound() {
     let directory = tempfile::tempdir().unwrap();
     let path = db_path(directory.path());

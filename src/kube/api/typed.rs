@@ -1,4 +1,4 @@
-//! JSON with fields in Go struct order instead of alphabetical order. Google's kubectl prints the
+//! JSON with fields in Go struct order instead of alphabetical order. Upstream kubectl prints the
 //! objects that it generates this way.
 
 use crate::resources;

@@ -43,7 +43,7 @@ pub enum Action {
     Local(fn(&Cx) -> Outcome),
     /// Only holds subcommands.
     Group,
-    /// Fails with this explanation: Google's kubectl has the command, but this one doesn't.
+    /// Fails with this explanation: upstream kubectl has the command, but this one doesn't.
     Unsupported(&'static str),
 }
 

@@ -1,4 +1,4 @@
-//! API discovery, which runs before types are resolved, as in Google's kubectl. Results are cached
+//! API discovery, which runs before types are resolved, as in upstream kubectl. Results are cached
 //! for six hours in `~/.kube/cache/discovery/HOST_PORT`. This is why an unreachable server produces
 //! one error line with a fresh cache and six without.
 //!
@@ -32,7 +32,7 @@ pub async fn ensure(cx: &Cx, tries: usize) -> Outcome {
 }
 
 /// Fetches the server's groups, logging each failed attempt. `tries` is the number of attempts that
-/// Google's kubectl makes for the same command.
+/// upstream kubectl makes for the same command.
 ///
 /// # Errors
 /// The last attempt's error.
@@ -63,7 +63,7 @@ pub async fn ask(cx: &Cx, tries: usize) -> Outcome {
     last
 }
 
-/// The cache file, at the same path as in Google's kubectl.
+/// The cache file, at the same path as in upstream kubectl.
 fn cache(cx: &Cx) -> Outcome<PathBuf> {
     let root = match cx.text("cache-dir") {
         "" => match std::env::var_os("KUBECACHEDIR") {
@@ -94,7 +94,7 @@ fn groups(all: &Registry) -> Value {
 pub async fn schemas(cx: &Cx, source: &str) -> Outcome {
     let path = "/openapi/v3?timeout=32s";
     let refused = |e: Error| {
-        // Google's kubectl falls back to the older version before it gives up.
+        // Upstream kubectl falls back to the older version before it gives up.
         let why = e.to_string().replace("/openapi/v3", "/openapi/v2");
         Error::Message(format!(
             "error validating {}: error validating data: failed to download openapi: {why}; if you choose to ignore these errors, turn validation off with --validate=false",

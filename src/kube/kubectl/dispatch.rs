@@ -84,7 +84,7 @@ fn parse(words: &[String]) -> Outcome<(&'static Command, FlagSet)> {
 }
 
 fn unknown_command(first_word: &str, name: &str) -> Error {
-    // Google's kubectl first tries an unknown command as a plugin.
+    // Upstream kubectl first tries an unknown command as a plugin.
     if first_word.starts_with('-') {
         return Error::Verbatim(format!(
             "Error: flags cannot be placed before plugin name: {first_word}"
@@ -107,7 +107,7 @@ fn unknown_command(first_word: &str, name: &str) -> Error {
     Error::Message(format!("{first_line}\n\nDid you mean this?\n{similar}"))
 }
 
-/// Runs a group. Google's groups differ in where they print their help and how they exit.
+/// Runs a group. Upstream's groups differ in where they print their help and how they exit.
 fn without_subcommand(group: &Command, args: &[String]) -> Outcome {
     match (group.path, args) {
         ("" | "certificate", _) => put(&help::of(group)),

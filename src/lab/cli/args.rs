@@ -134,7 +134,7 @@ fn program(text: &str) -> Result<PathBuf, String> {
     Ok(path)
 }
 
-/// Google's binaries to use instead of ours.
+/// Upstream binaries to use instead of ours.
 #[derive(Debug, Clone, Default, Group)]
 pub struct Engine {
     /// Use this etcd instead of the built-in one

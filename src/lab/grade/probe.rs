@@ -97,7 +97,7 @@ pub fn uid(object: &Value) -> String {
 }
 
 /// Whether a stored object carries `uid`. An API server may store JSON or, with
-/// Google's binary in its place, protobuf, where the UID stands as plain text.
+/// upstream's binary in its place, protobuf, where the UID stands as plain text.
 pub fn stored_uid_is(stored: &[u8], wanted: &str) -> bool {
     match serde_json::from_slice::<Value>(stored) {
         Ok(object) => uid(&object) == wanted,

@@ -1,4 +1,4 @@
-//! Auth data shared between our etcd and Google's, in data directories and in mixed clusters.
+//! Auth data shared between our etcd and upstream's, in data directories and in mixed clusters.
 
 use std::path::Path;
 use std::process::Command;
@@ -13,7 +13,7 @@ use crate::support::free_port;
 
 /// Ours and the reference's, in turns, on one directory; ended in peace and not.
 #[test]
-#[ignore = "needs Google's programs to open our files"]
+#[ignore = "needs upstream programs to open our files"]
 fn what_one_sets_up_the_other_enforces() {
     for first in SIDES {
         for gently in [true, false] {

@@ -10,7 +10,7 @@ use etcd_line::Line;
 pub enum Side {
     Theirs,
     Ours,
-    /// Google's program of 3.6 or 3.7.
+    /// Upstream's program of 3.6 or 3.7.
     TheirsAt(Line),
     OursAt(Line),
 }
@@ -19,7 +19,7 @@ pub enum Side {
 pub const SIDES: [Side; 2] = [Side::Theirs, Side::Ours];
 
 impl Side {
-    /// For a program that is not under test: Google's in live mode, ours otherwise.
+    /// For a program that is not under test: upstream's in live mode, ours otherwise.
     pub fn peer() -> Self {
         if testkit::is_live() {
             Self::Theirs

@@ -1,4 +1,4 @@
-//! Commands that coordinate with each other: locks, elections and mirrors. Our client and Google's
+//! Commands that coordinate with each other: locks, elections and mirrors. Our client and upstream's
 //! share one member.
 
 use std::cell::RefCell;

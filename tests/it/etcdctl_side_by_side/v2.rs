@@ -362,7 +362,7 @@ fn index(port: u16) -> String {
 /// A directory with v2 data goes to the other side and back; nothing is lost and every
 /// answer stays the same, its expiry, its history and its index included.
 #[test]
-#[ignore = "needs Google's programs to open our files"]
+#[ignore = "needs upstream programs to open our files"]
 fn v2_data_crosses_both_ways() {
     for (first, second) in [(Side::Theirs, Side::Ours), (Side::Ours, Side::Theirs)] {
         let dir = tempfile::tempdir().expect("a directory");

@@ -1,4 +1,4 @@
-//! `ETCDCTL_API=2 etcdctl backup`, verified with Google's server, and DNS discovery for API 2.
+//! `ETCDCTL_API=2 etcdctl backup`, verified with upstream's server, and DNS discovery for API 2.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -229,7 +229,7 @@ fn backups_of_api_2_that_can_not_be() {
 }
 
 #[test]
-#[ignore = "needs `ip` and Google's etcdctl"]
+#[ignore = "needs `ip` and upstream etcdctl"]
 fn api_2_finds_endpoints_in_dns() {
     if std::env::var_os(INSIDE).is_none() {
         in_a_network("etcdctl_side_by_side::v2_backup::api_2_finds_endpoints_in_dns");

@@ -1,4 +1,4 @@
-//! Three versions of Google's kubectl, and Helm 3 and 4, work with our API server.
+//! Three versions of upstream kubectl, and Helm 3 and 4, work with our API server.
 
 use std::process::Command;
 
@@ -55,7 +55,7 @@ fn follow(server: &Server, program: &str, steps: &[Step]) {
 }
 
 #[test]
-#[ignore = "needs Google's kubectl"]
+#[ignore = "needs upstream kubectl"]
 fn kubectl_applies_diffs_and_autoscales() {
     let server = server_with_files();
     for program in ["k1.20/kubectl", "k1.32/kubectl", "k1.37/kubectl"] {

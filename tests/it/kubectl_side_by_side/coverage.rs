@@ -1,4 +1,4 @@
-//! Every command and output format of Google's kubectl, and every kind that we serve, has a row.
+//! Every command and output format of upstream kubectl, and every kind that we serve, has a row.
 
 use kube_api::resources::Registry;
 use testkit::Transcript;

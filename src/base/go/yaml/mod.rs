@@ -5,7 +5,7 @@
 //! merge keys, and its own rules for quoting, folding and the order of keys.
 //! The event parser is the crate `granit-parser`; everything that gives the
 //! events a meaning, and the whole emitter, is here, because no general crate
-//! follows version 2's rules and learners compare the output with Google's.
+//! follows version 2's rules and learners compare the output with upstream's.
 
 mod emit;
 mod parse;

@@ -1,4 +1,4 @@
-//! The golden text is what Google's kubectl 1.32.3 printed for the same object
+//! The golden text is what upstream kubectl 1.32.3 printed for the same object
 //! (`kubectl label --local -f FILE x=y -o yaml`).
 
 use super::{parse_documents, parse_documents_with_lines, to_string};

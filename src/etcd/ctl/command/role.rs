@@ -248,7 +248,7 @@ pub fn revoke(invocation: &mut Invocation) -> Outcome {
     })
 }
 
-/// The key range from the arguments and flags. An empty single key becomes `\0`, as in Google's
+/// The key range from the arguments and flags. An empty single key becomes `\0`, as in upstream's
 /// etcdctl.
 fn range(keys: &[Vec<u8>], flags: &FlagSet) -> Result<(Vec<u8>, Vec<u8>), Exit> {
     let (prefix, from_key) = (flags.boolean("prefix"), flags.boolean("from-key"));

@@ -211,7 +211,7 @@ fn read_lines() -> mpsc::UnboundedReceiver<Vec<u8>> {
     std::thread::spawn(move || {
         let mut input = std::io::stdin().lock();
         let mut line = Vec::new();
-        // An unterminated last line is ignored, as in Google's etcdctl.
+        // An unterminated last line is ignored, as in upstream etcdctl.
         while input.read_until(b'\n', &mut line).is_ok() && line.pop() == Some(b'\n') {
             if sender.send(std::mem::take(&mut line)).is_err() {
                 return;

@@ -61,7 +61,7 @@ impl Lease {
     }
 }
 
-/// Runs `work` while keeping a lease of `ttl` seconds alive. Like Google's etcdctl, doesn't revoke
+/// Runs `work` while keeping a lease of `ttl` seconds alive. Like upstream etcdctl, doesn't revoke
 /// the lease afterwards.
 pub async fn with_lease<T>(
     client: &Client,

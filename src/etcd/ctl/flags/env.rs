@@ -32,7 +32,7 @@ pub fn apply(
         let Some(value) = std::env::var_os(&name).filter(|v| !v.is_empty()) else {
             continue;
         };
-        // An invalid value is silently ignored, as in Google's etcdctl.
+        // An invalid value is silently ignored, as in upstream etcdctl.
         let _ = parsed.set(flag.name, value.as_bytes());
         used.push(name);
     }

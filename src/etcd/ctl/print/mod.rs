@@ -256,9 +256,9 @@ pub struct Sentence {
     pub text: String,
     /// The response as JSON.
     pub json: String,
-    /// The encoded response; `None` if Google's etcdctl doesn't support the format.
+    /// The encoded response; `None` if upstream etcdctl doesn't support the format.
     pub protobuf: Option<Vec<u8>>,
-    /// One field per line; `None` if Google's etcdctl doesn't support the format.
+    /// One field per line; `None` if upstream etcdctl doesn't support the format.
     pub fields: Option<Vec<u8>>,
 }
 

@@ -1,4 +1,4 @@
-//! End-to-end tests of `etcd`, driven by Google's etcdctl and compared with Google's etcd.
+//! End-to-end tests of `etcd`, driven by upstream etcdctl and compared with upstream etcd.
 
 use std::{
     fs,
@@ -41,7 +41,7 @@ fn pairs(count: usize) -> Vec<(u16, u16)> {
     (0..count).map(|_| (free_port(), free_port())).collect()
 }
 
-/// Runs Google's etcdctl; what it prints.
+/// Runs upstream etcdctl; what it prints.
 async fn etcdctl(words: &[&str]) -> Output {
     let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
     let run = move || {
@@ -66,9 +66,9 @@ async fn says(words: &[&str]) -> String {
 }
 
 /// Kills a process when it goes out of scope.
-struct Google(Child);
+struct Upstream(Child);
 
-impl Drop for Google {
+impl Drop for Upstream {
     fn drop(&mut self) {
         // It may have ended by itself.
         let _ = self.0.kill();
@@ -76,13 +76,13 @@ impl Drop for Google {
     }
 }
 
-fn google(flags: &[String]) -> Google {
+fn upstream(flags: &[String]) -> Upstream {
     let child = Command::new(reference("3.5/etcd"))
         .args(flags)
         .stderr(Stdio::null())
         .stdout(Stdio::null())
         .spawn();
-    Google(child.expect("etcd starts"))
+    Upstream(child.expect("etcd starts"))
 }
 
 async fn until_healthy(endpoints: &str) {
@@ -101,8 +101,8 @@ async fn until_healthy(endpoints: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs Google's programs to open our files"]
-async fn one_member_answers_googles_etcdctl() {
+#[ignore = "needs upstream programs to open our files"]
+async fn one_member_answers_upstream_etcdctl() {
     let dir = tempfile::tempdir().expect("a directory");
     let ports = pairs(1);
     let member = Harness::start(&options(&member_flags(dir.path(), 0, &ports, "http"))).await;
@@ -150,15 +150,15 @@ async fn one_member_answers_googles_etcdctl() {
             .contains("\"version\":\"3.5.16\"")
     );
     member.stop().await;
-    // What was written is there again, for Google's own server.
-    let _theirs = google(&member_flags(dir.path(), 0, &ports, "http"));
+    // What was written is there again, for upstream's own server.
+    let _theirs = upstream(&member_flags(dir.path(), 0, &ports, "http"));
     until_healthy(&endpoint).await;
     assert!(ctl(&["lease", "list"]).await.starts_with("found 1 leases"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs Google's etcd as a cluster member"]
-async fn a_cluster_may_mix_our_members_with_googles() {
+#[ignore = "needs upstream etcd as a cluster member"]
+async fn a_cluster_may_mix_our_members_with_upstream() {
     let dir = tempfile::tempdir().expect("a directory");
     let ports = pairs(3);
     let flags = |index| member_flags(dir.path(), index, &ports, "http");
@@ -166,7 +166,7 @@ async fn a_cluster_may_mix_our_members_with_googles() {
         .iter()
         .map(|(client, _)| format!("127.0.0.1:{client}"))
         .collect();
-    let _theirs = [google(&flags(0)), google(&flags(2))];
+    let _theirs = [upstream(&flags(0)), upstream(&flags(2))];
     let member = Harness::start(&options(&flags(1))).await;
     let all = endpoints.join(",");
     until_healthy(&all).await;
@@ -242,7 +242,7 @@ fn certificates(dir: &Path) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs Google's etcd as a cluster member"]
+#[ignore = "needs upstream etcd as a cluster member"]
 async fn over_tls_only_certificates_of_the_ca_get_in() {
     let dir = tempfile::tempdir().expect("a directory");
     let ports = pairs(2);
@@ -252,7 +252,7 @@ async fn over_tls_only_certificates_of_the_ca_get_in() {
         flags.extend(certificates.iter().cloned());
         flags
     };
-    let _theirs = google(&flags(0));
+    let _theirs = upstream(&flags(0));
     let member = Harness::start(&options(&flags(1))).await;
     let path = |name: &str| dir.path().join(name).display().to_string();
     let (ca, cert, key) = (path("ca.crt"), path("client.crt"), path("client.key"));

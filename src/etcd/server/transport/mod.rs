@@ -1,5 +1,5 @@
 //! etcd's peer protocol (`server/etcdserver/api/rafthttp`), so that a cluster
-//! may mix our members with Google's.
+//! may mix our members with upstream's.
 
 mod client;
 pub(crate) mod codec;

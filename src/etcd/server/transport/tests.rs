@@ -39,7 +39,7 @@ impl IncomingSnapshot for File {
 
 impl RaftInbox for Inbox {
     fn process(&self, message: Message) -> BoxFuture<'_, Result<(), EtcdError>> {
-        // Like Google's etcd, whatever the type of the message.
+        // Like upstream etcd, whatever the type of the message.
         let removed = self.is_id_removed(message.from);
         self.messages.lock().push(message);
         Box::pin(async move {

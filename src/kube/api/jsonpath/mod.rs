@@ -14,7 +14,7 @@ mod tests;
 use serde_json::Value;
 use thiserror::Error;
 
-/// A template that does not parse or cannot be evaluated, with Google's wording.
+/// A template that does not parse or cannot be evaluated, with upstream's wording.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("{0}")]
 pub struct JsonPathError(pub(crate) String);

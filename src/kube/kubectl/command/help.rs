@@ -1,4 +1,4 @@
-//! `--help` output in the layout of Google's kubectl: description, examples, flags and usage.
+//! `--help` output in the layout of upstream kubectl: description, examples, flags and usage.
 
 use super::{Action, Command};
 use crate::flags::GLOBAL;

@@ -179,7 +179,7 @@ fn descriptions_are_no_wider_than_a_terminal() {
 }
 
 #[test]
-fn help_has_googles_shape() {
+fn help_has_upstream_shape() {
     let text = help::of(KUBECTL.find(&words("create namespace")).0);
     let parts = [
         "Create a namespace with the specified name.\n\nAliases:\nnamespace, ns\n",

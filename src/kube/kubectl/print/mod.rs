@@ -175,7 +175,7 @@ impl Format {
                 match template.render(object, lenient, &mut out) {
                     Ok(()) => out,
                     Err(e) => {
-                        // Like Google's kubectl, print the debugging help to standard output.
+                        // Like upstream kubectl, print the debugging help to standard output.
                         crate::cx::put(&format!(
                             "{out}Error executing template: {e}. Printing more information for debugging the template:\n\ttemplate was:\n\t\t{text}\n\traw data was:\n\t\t{}\n\tobject given to template engine was:\n\t\t{}\n\n",
                             go::json::compact(object),
@@ -212,7 +212,7 @@ impl Format {
     }
 }
 
-/// Objects that Google's kubectl generates or decodes are typed, so they print in struct order.
+/// Objects that upstream kubectl generates or decodes are typed, so they print in struct order.
 fn json(cx: &Cx, object: &Value) -> String {
     let order = match cx.command.split_once(' ').unwrap_or((cx.command, "")) {
         ("create", "") => return go::json::pretty(object),
@@ -304,7 +304,7 @@ impl<'a> Results<'a> {
         let format = Format::from_flags(cx, false)?;
         let suffix = match dry_run(cx)? {
             DryRun::None => "",
-            // Google's kubectl omits the suffix for these commands.
+            // Upstream kubectl omits the suffix for these commands.
             _ if matches!(cx.command, "patch" | "taint") => "",
             DryRun::Client => " (dry run)",
             DryRun::Server => " (server dry run)",

@@ -220,7 +220,7 @@ async fn rules(cx: &Cx) -> Outcome {
         .post(&resources::SELF_SUBJECT_RULES_REVIEWS.path("", ""), &review)
         .await?;
     let mut rows = rule_rows(&answer);
-    // As Go prints a rule, which is what Google's kubectl sorts by.
+    // As Go prints a rule, which is what upstream kubectl sorts by.
     rows.sort_by_cached_key(|row| {
         format!(
             "[{}],[{}],[{}],[{}],[{}]",

@@ -106,7 +106,7 @@ async fn autoscale(cx: &Cx) -> Outcome {
     Ok(())
 }
 
-/// Google's kubectl retries with `autoscaling/v1`, and loses the server's error if it can't.
+/// Upstream kubectl retries with `autoscaling/v1`, and loses the server's error if it can't.
 fn after_fallback(cx: &Cx, error: Error) -> Error {
     let why = match (cx.text("cpu"), cx.text("memory")) {
         ("", _) => "empty input",

@@ -222,7 +222,7 @@ async fn cluster_info(cx: &Cx) -> Outcome {
         say(MORE_HELP)?;
     }
     let services = services?;
-    // No colours unless standard output is a terminal, as in Google's kubectl.
+    // No colours unless standard output is a terminal, as in upstream kubectl.
     let colour = std::io::stdout().is_terminal() && std::env::var_os("NO_COLOR").is_none();
     let paint = |style: Style, text: &str| {
         if colour {

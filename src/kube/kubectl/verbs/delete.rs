@@ -151,7 +151,7 @@ async fn run(cx: &Cx) -> Outcome {
     if cx.bool("wait") && options.dry_run == DryRun::None && errors.is_empty() {
         let limit = match cx.flags.duration("timeout") {
             Some(limit) if !limit.is_zero() => limit,
-            // Google's kubectl waits a week.
+            // Upstream kubectl waits a week.
             _ => Duration::from_secs(7 * 24 * 3600),
         };
         for (item, uid) in &deleted {

@@ -100,7 +100,7 @@ async fn write_versions(cx: &Cx, live: &Path, merged: &Path) -> Outcome {
         let mut after = apply::preview(cx, item, &before)
             .await
             .inspect_err(|error| {
-                // Google's kubectl takes a conflict between managers for a concurrent change.
+                // Upstream kubectl takes a conflict between managers for a concurrent change.
                 if error.is_conflict() {
                     let (res, header) = (&item.res, go::klog::header('W', "diff.go:723"));
                     eprintln!(

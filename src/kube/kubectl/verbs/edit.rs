@@ -283,7 +283,7 @@ fn open_editor(content: &str, as_json: bool) -> Outcome<(String, PathBuf)> {
         .iter()
         .find_map(|name| std::env::var(name).ok().filter(|v| !v.is_empty()))
         .unwrap_or_else(|| "vi".to_owned());
-    // As in Google's kubectl: an editor with flags goes through the shell.
+    // As in upstream kubectl: an editor with flags goes through the shell.
     let mut command = if editor.contains([' ', '"', '\'']) {
         let mut shell = std::process::Command::new("sh");
         shell.arg("-c").arg(format!("{editor} \"$1\"")).arg("sh");

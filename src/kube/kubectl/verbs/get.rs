@@ -291,7 +291,7 @@ async fn tables(cx: &Cx, queries: &[Query], format: &Format, mut errors: Vec<Err
         if rows.is_empty() {
             continue;
         }
-        // Google's kubectl silently drops a table that it can't sort.
+        // Upstream kubectl silently drops a table that it can't sort.
         if !cx.text("sort-by").is_empty()
             && rows.len() > 1
             && sort::sort_by(&mut rows, cx.text("sort-by"), |row| &row["object"]).is_err()

@@ -53,7 +53,7 @@ pub use diff::worse;
 /// The annotation in which `apply` keeps the configuration that it sent.
 pub const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
-/// kubectl itself. Its commands are in the order in which Google's lists and suggests them.
+/// kubectl itself. Its commands are in the order in which upstream's lists and suggests them.
 #[rustfmt::skip]
 pub static KUBECTL: Command = Command {
     children: &[

@@ -107,7 +107,7 @@ async fn run(cx: &Cx) -> Outcome {
             eprintln!(" {name}");
         }
     }
-    // Like Google's kubectl, print one unprefixed line per error, even if there is only one.
+    // Like upstream kubectl, print one unprefixed line per error, even if there is only one.
     match errors.pop() {
         None => Ok(()),
         Some(Error::Many(several)) if errors.is_empty() => Err(Error::Many(several)),

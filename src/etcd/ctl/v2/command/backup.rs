@@ -12,7 +12,7 @@ pub fn run(context: &Context) -> Result<(), End> {
         let text = context.text(name);
         (!text.is_empty()).then(|| PathBuf::from(text))
     };
-    // Google's etcdctl would default both to the current directory.
+    // Upstream etcdctl would default both to the current directory.
     let needed = |name: &str| {
         optional(name).ok_or_else(|| {
             End::line(

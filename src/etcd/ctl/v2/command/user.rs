@@ -82,7 +82,7 @@ pub fn get(context: &Context) -> Result<(), End> {
         roles.push(match role {
             Role::Name(role) => role,
             Role::Whole { role } => {
-                // Google's client first decodes the roles as names, which leaves an empty name for
+                // Upstream's client first decodes the roles as names, which leaves an empty name for
                 // each role object.
                 blanks.push(String::new());
                 role

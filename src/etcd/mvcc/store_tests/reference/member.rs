@@ -1,4 +1,4 @@
-//! Runs Google's etcd for comparison.
+//! Runs upstream etcd for comparison.
 
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
@@ -17,7 +17,7 @@ pub fn binary(name: &str) -> PathBuf {
     testkit::reference(&format!("3.5/{name}"))
 }
 
-/// A member of Google's, killed when it is dropped.
+/// An upstream member, killed when it is dropped.
 pub struct Reference {
     dir: tempfile::TempDir,
     child: Child,

@@ -281,7 +281,7 @@ fn snapshot_status(path: &Path) -> String {
 }
 
 #[test]
-#[ignore = "needs Google's etcd: the database depends on its ports"]
+#[ignore = "needs upstream etcd: the database depends on its ports"]
 fn a_database_of_the_reference_opens_here_and_stays_as_it_is() {
     let mut reference = Reference::start();
     let (hash, kvs) = runtime().block_on(async {
@@ -371,7 +371,7 @@ fn bootstrap(bench: &Bench, peer: &str, client: &str) {
 }
 
 #[test]
-#[ignore = "needs Google's etcd: the database depends on its ports"]
+#[ignore = "needs upstream etcd: the database depends on its ports"]
 fn the_whole_database_hashes_as_the_reference_hashes_it() {
     let mut reference = Reference::start();
     runtime().block_on(async {
@@ -391,7 +391,7 @@ fn the_whole_database_hashes_as_the_reference_hashes_it() {
 }
 
 #[test]
-#[ignore = "needs Google's programs to open our files"]
+#[ignore = "needs upstream programs to open our files"]
 fn the_reference_restores_and_serves_a_database_made_here() {
     let bench = Bench::new();
     let mut dice = Dice(77);

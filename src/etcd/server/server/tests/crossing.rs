@@ -1,4 +1,4 @@
-//! Interoperability with Google's etcd: shared data directories and mixed clusters.
+//! Interoperability with upstream etcd: shared data directories and mixed clusters.
 
 use std::time::{Duration, Instant};
 
@@ -61,7 +61,7 @@ async fn leases(client: &Client) -> usize {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs Google's programs to open our files"]
+#[ignore = "needs upstream programs to open our files"]
 async fn a_data_directory_goes_back_and_forth() {
     for snapshot_count in ["10", "10000"] {
         let home = tempfile::tempdir().unwrap();
@@ -109,7 +109,7 @@ async fn same_hashes(plan: &Plan, members: &[usize]) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs Google's etcd as a cluster member"]
+#[ignore = "needs upstream etcd as a cluster member"]
 async fn mixed_clusters_agree_and_catch_up_by_snapshot() {
     use Whose::{Ours, Theirs};
     for cast in [[Ours, Theirs, Theirs], [Ours, Ours, Theirs]] {
@@ -144,7 +144,7 @@ async fn mixed_clusters_agree_and_catch_up_by_snapshot() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs Google's etcd as a cluster member"]
+#[ignore = "needs upstream etcd as a cluster member"]
 async fn members_join_clusters_of_the_other_kind() {
     use Whose::{Ours, Theirs};
     for (first, second, third) in [(Ours, Theirs, Ours), (Theirs, Ours, Theirs)] {

@@ -1,4 +1,4 @@
-//! Runs members as processes: ours (by re-executing the test binary) and Google's.
+//! Runs members as processes: ours (by re-executing the test binary) and upstream's.
 
 use std::{
     fs::File,

@@ -78,7 +78,7 @@ fn applied(object: &Value) -> Option<Value> {
 /// The arguments are invalid or a request fails.
 async fn view(cx: &Cx) -> Outcome {
     if cx.bool("all") {
-        // Google's kubectl has this flag but always rejects it.
+        // Upstream kubectl has this flag but always rejects it.
         return fail("setting 'all' parameter but found a non empty selector. ");
     }
     let mut found = Vec::new();

@@ -125,7 +125,7 @@ pub(super) fn put_entry(
     })
 }
 
-/// The wrong number of arguments: Google's kubectl prints its help, too.
+/// The wrong number of arguments: upstream kubectl prints its help, too.
 pub(super) fn unexpected<T>(cx: &Cx, words: &str) -> Outcome<T> {
     put(&super::help(cx))?;
     fail(format!("{words} args: [{}]", cx.args().join(" ")))

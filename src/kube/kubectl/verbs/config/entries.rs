@@ -204,7 +204,7 @@ fn cluster(cx: &Cx, config: &Kubeconfig) -> Outcome {
     }
     text_fields(cx, &mut body, &["server", "tls-server-name", "proxy-url"]);
     body.entry("server").or_insert_with(|| Value::from(""));
-    // As in Google's kubectl, this is reset unless it is given again.
+    // As in upstream kubectl, this is reset unless it is given again.
     body.remove("insecure-skip-tls-verify");
     if skip {
         body.remove("certificate-authority");

@@ -382,7 +382,7 @@ async fn registry(cx: &Cx) -> Outcome {
             "either --from-file or the combination of --docker-username, --docker-password and --docker-server is required",
         );
     }
-    // The order of the fields is that of Google's struct, not the alphabet's.
+    // The order of the fields is that of upstream's struct, not the alphabet's.
     let quote = |text: &str| go::json::compact(&Value::from(text));
     let email = match cx.text("docker-email") {
         "" => String::new(),

@@ -1,7 +1,7 @@
 //! `kubectl create`: from files, and from flags.
 //!
 //! Reference: `kubectl/pkg/cmd/create` of Kubernetes 1.37. Objects made from flags have the shape
-//! that Google's kubectl prints in a client-side dry run: typed structs leave
+//! that upstream kubectl prints in a client-side dry run: typed structs leave
 //! `resources: {}`, `status: {}`.
 
 mod binding;
@@ -228,7 +228,7 @@ pub fn save_typed_config(object: &mut Value) {
     );
 }
 
-/// The text of the annotation: the object on one line, as Google's encoder ends
+/// The text of the annotation: the object on one line, as upstream's encoder ends
 /// it, with a line break.
 pub fn last_applied(object: &Value) -> String {
     let mut object = object.clone();

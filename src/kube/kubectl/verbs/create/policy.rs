@@ -280,7 +280,7 @@ async fn resource_rules(cx: &Cx, resources: &[&str], verbs: &[String]) -> Outcom
         resources
     };
     let mut groups: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    // Nothing after a `*` is checked, as in Google's kubectl.
+    // Nothing after a `*` is checked, as in upstream kubectl.
     let mut checked = true;
     for typed in resources {
         let (word, sub) = match typed.split_once('/') {

@@ -17,7 +17,7 @@ pub(super) fn claim_template(page: &mut Page, template: &Value) {
     size(page, "    ", template);
 }
 
-/// Google's kubectl indents these values, too, but for continued ones.
+/// Upstream kubectl indents these values, too, but for continued ones.
 fn further_in(mut rows: Vec<String>) -> Vec<String> {
     if rows.is_empty() {
         rows.push("<none>".to_owned());

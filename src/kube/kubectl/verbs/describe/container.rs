@@ -247,7 +247,7 @@ fn environment(page: &mut Page, container: &Value, pod: Option<&Value>) {
 fn value(variable: &Value, container: &Value, pod: Option<&Value>) -> Vec<String> {
     let from = &variable["valueFrom"];
     let said = if from["fieldRef"].is_object() {
-        // Google's kubectl knows the values of these two alone.
+        // Upstream kubectl knows the values of these two alone.
         let path = text(from, "fieldRef.fieldPath");
         let known = matches!(path, "metadata.name" | "metadata.namespace");
         let value = pod.filter(|_| known).map_or("", |pod| text(pod, path));

@@ -1,6 +1,6 @@
 //! `kubectl describe`.
 //!
-//! Reference: `kubectl/pkg/describe/describe.go` of Kubernetes 1.37. Maps that Google's kubectl
+//! Reference: `kubectl/pkg/describe/describe.go` of Kubernetes 1.37. Maps that upstream kubectl
 //! prints in random order come sorted here.
 
 mod batch;
@@ -170,7 +170,7 @@ async fn describe(cx: &Cx, item: &Item, events: bool) -> Outcome<String> {
     if events && events::shown_for(group, kind) {
         let found = match events::of(cx, item).await {
             Err(e) if kind == "ConfigMap" => return Err(e),
-            // As in Google's kubectl, which looks at this error for ConfigMaps only.
+            // As in upstream kubectl, which looks at this error for ConfigMaps only.
             found => found.unwrap_or_default(),
         };
         events::table(&mut page, found);

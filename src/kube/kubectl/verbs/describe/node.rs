@@ -139,7 +139,7 @@ fn share(amounts: &Amounts, of: &Value, resource: &str) -> String {
         "cpu" => (amount.milli(), whole.milli()),
         _ => (amount.value(), whole.value()),
     };
-    // As in Google's kubectl: a float, cut to a whole number.
+    // As in upstream kubectl: a float, cut to a whole number.
     let percent = match whole {
         0 => 0,
         _ => (part as f64 / whole as f64 * 100.0) as i64,

@@ -62,7 +62,7 @@ fn source(page: &mut Page, holder: &Value, own: &[Source], reference: &str) {
             (value, _) => or(value, missing),
         };
         if *title == "ISCSIInterface" {
-            // Google's kubectl forgot the colon.
+            // Upstream kubectl forgot the colon.
             page.line(format_args!("    {title}\t{shown}"));
         } else {
             page.field(&format!("    {title}"), shown);

@@ -41,7 +41,7 @@ pub(super) async fn deployment(cx: &Cx, page: &mut Page, object: &Value) -> Outc
     conditions(page, status);
     let path = resources::REPLICA_SETS.path(namespace(object), "");
     let selector = selector_text(&spec["selector"]);
-    // Like Google's kubectl, omit the ReplicaSets if they can't be listed.
+    // Like upstream kubectl, omit the ReplicaSets if they can't be listed.
     let mut sets = controlled(cx, object, &path, &selector)
         .await
         .unwrap_or_default();

@@ -314,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn references_have_googles_words() {
+    fn references_have_upstream_words() {
         for (from, words) in [
             (
                 json!({"configMapKeyRef": {"name": "a", "key": "b"}}),
