@@ -28,6 +28,7 @@ mod ssh;
 mod su;
 mod sudo;
 mod sys;
+mod terminal_filter;
 mod userns;
 mod window;
 
@@ -45,6 +46,7 @@ pub use fabric::{
 pub use features::{check_kernel_features, print_missing_features};
 pub use netlink::{add_host_address, delete_route, remove_host_address, replace_route};
 pub use spec::{Account, Directory, Exec, FabricSpec, File, HostBind, NodeSpec, Subnet};
+pub use terminal_filter::TerminalFilter;
 pub use window::{columns, window_size};
 
 /// Runs the internal command `args[0]`, with which kubedrill re-executes itself: `sandbox-fabric`,

@@ -21,6 +21,7 @@ use crate::error::{Context as _, Error, Result};
 use crate::process::Process;
 use crate::spec::Exec;
 use crate::sys;
+use crate::terminal_filter::TerminalFilter;
 use crate::userns::become_root;
 
 pub(crate) use relay::{RawMode, Terminal, resize, wait_status, window_size};
@@ -130,7 +131,9 @@ pub(crate) fn exec_request(args: &[OsString]) -> Result<u8> {
     };
     enter_target(&request.target)?;
     let plan = plan(&request)?;
-    relay::run(&plan, request.exec.tty, window, failure)
+    // Only here does a node's output reach the user's own terminal.
+    let filter = matches!(request.target, Target::Node { .. }).then(TerminalFilter::default);
+    relay::run(&plan, request.exec.tty, filter, window, failure)
 }
 
 fn enter_target(target: &Target) -> Result<()> {

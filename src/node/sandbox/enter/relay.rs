@@ -18,6 +18,7 @@ use nix::unistd::Pid;
 use super::Plan;
 use crate::error::{Context as _, Result};
 use crate::sys;
+use crate::terminal_filter::TerminalFilter;
 
 nix::ioctl_write_int_bad!(set_controlling_terminal, libc::TIOCSCTTY);
 nix::ioctl_write_ptr_bad!(set_window, libc::TIOCSWINSZ, Winsize);
@@ -67,10 +68,11 @@ impl Terminal {
     }
 }
 
-/// Runs the planned process and returns its exit status.
+/// Runs the planned process and returns its exit status. `filter` applies to its terminal.
 pub(super) fn run(
     plan: &Plan,
     tty: bool,
+    filter: Option<TerminalFilter>,
     window: Option<OwnedFd>,
     failure: Option<OwnedFd>,
 ) -> Result<u8> {
@@ -118,6 +120,7 @@ pub(super) fn run(
         master: terminal.map(|terminal| fs::File::from(terminal.master)),
         input_open: true,
         output_open: true,
+        filter,
         window,
     };
     let status = relay.until_end(&signals);
@@ -192,6 +195,7 @@ struct Relay {
     master: Option<fs::File>,
     input_open: bool,
     output_open: bool,
+    filter: Option<TerminalFilter>,
     window: Option<OwnedFd>,
 }
 
@@ -268,8 +272,11 @@ impl Relay {
         };
         match master.read(&mut bytes) {
             Ok(length) if length > 0 => {
+                let bytes = &bytes[..length];
+                let filtered = self.filter.as_mut().map(|filter| filter.apply(bytes));
                 let mut out = io::stdout();
-                let _ = out.write_all(&bytes[..length]).and_then(|()| out.flush());
+                let written = out.write_all(filtered.as_deref().unwrap_or(bytes));
+                let _ = written.and_then(|()| out.flush());
             }
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             // EIO: nobody has the terminal open any more.
