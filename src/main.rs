@@ -60,6 +60,7 @@ fn applet(name: &OsStr) -> Option<Applet> {
         }
         "busybox" => applets::run,
         "grade-inside" => cli::run_grader,
+        "render-templates" => cli::run_template_worker,
         _ => return None,
     })
 }

@@ -24,6 +24,9 @@ fn a_new_lab_is_proven_as_it_is() {
     says("5 passed, 0 failed");
     says("1 of 1 incomplete solutions lose points; 0 skipped as optional");
 
+    let quick = run(home.kubedrill(["verify", "--quick"]).arg(&dir), "").expect(0);
+    assert!(quick.stdout.contains("2 passed, 0 failed"), "{quick:?}");
+
     // What exists is never written over.
     home.command(["new"])
         .arg(&dir)
@@ -33,7 +36,7 @@ fn a_new_lab_is_proven_as_it_is() {
     home.command(["new", "labs/No Lab"])
         .assert()
         .code(2)
-        .stderr(contains("a lab's name must"));
+        .stderr(contains("is not a valid name"));
 }
 
 #[test]

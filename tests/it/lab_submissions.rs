@@ -3,7 +3,8 @@
 
 use std::{fs, process::Command};
 
-use serde_json::Value;
+use serde_json::{Value, json};
+use sha2::{Digest as _, Sha256};
 
 use crate::support::{Home, Host, Running, run};
 
@@ -183,40 +184,155 @@ fn what_could_not_be_looked_at_has_a_status_of_its_own() {
     assert!(!ended.stdout.contains("failed"), "{ended:?}");
 }
 
-#[test]
-fn submissions_are_spread_over_machines() {
+/// A home with the lab `labs/small`, which boots quickly and is solved by `touch /root/done`.
+fn home_with_small_lab() -> Home {
     let home = Home::new();
-    let lab = home.path().join("labs/small");
-    home.command(["new"]).arg(&lab).assert().success();
-    let mut named = Vec::new();
-    for part in ["1/2", "2/2"] {
-        let mut grade = home.kubedrill(["grade", "--format=github", "--shard", part]);
-        grade.arg(&lab);
-        for name in ["a.sh", "b.sh", "c.sh"] {
-            fs::write(home.path().join(name), "true").expect("written");
-            grade.args(["--submission", name]);
-        }
-        let ended = run(&mut grade, "").expect(1);
-        named.push(
-            ended
-                .stdout
-                .lines()
-                .map(|line| line[13..].split(',').next().expect("a file").to_owned())
-                .collect::<Vec<_>>(),
+    write_lab(&home, "labs/small", "/root/done");
+    home
+}
+
+fn write_lab(home: &Home, dir: &str, wanted_file: &str) {
+    let id = dir.rsplit('/').next().expect("a name");
+    let text = format!(
+        "[lab]\nid = {id:?}\ntitle = \"A lab\"\n[cluster]\ncontrol_planes = 0\nspare = 1\n\
+         [[task]]\nid = \"one\"\ntext = \"Do it.\"\n[[task.check]]\nfile = {wanted_file:?}\n"
+    );
+    fs::create_dir_all(home.path().join(dir)).expect("a directory");
+    fs::write(home.path().join(dir).join("lab.toml"), text).expect("written");
+}
+
+/// Runs `grade` with the words of `line`. Returns the results, and its standard error.
+fn grade(home: &Home, line: &str) -> (Value, String) {
+    let mut command = home.kubedrill(["grade", "--format=json"]);
+    let ended = run(command.args(line.split(' ')), "");
+    let results = serde_json::from_str(&ended.stdout);
+    let results = results.unwrap_or_else(|_| panic!("{line}: {ended:?}"));
+    (results, ended.stderr)
+}
+
+#[test]
+fn shards_split_the_submissions_and_draw_the_same_values() {
+    let home = home_with_small_lab();
+    let mut line = String::from("labs/small");
+    for name in ["a.sh", "b.sh", "c.sh"] {
+        fs::write(home.path().join(name), "true").expect("written");
+        line += &format!(" --submission={name}");
+    }
+    let (first, _) = grade(&home, &format!("{line} --shard=1/2"));
+    let (second, _) = grade(&home, &format!("{line} --shard=2/2"));
+    let names = |results: &Value| -> Vec<Value> {
+        let all = results.as_array().expect("a list").iter();
+        all.map(|one| one["submission"].clone()).collect()
+    };
+    assert_eq!(names(&first), ["a.sh", "c.sh"]);
+    assert_eq!(names(&second), ["b.sh"]);
+    assert!(first[0]["report"]["seed"].is_u64());
+    assert_eq!(first[0]["report"]["seed"], second[0]["report"]["seed"]);
+    let mut wrong = home.kubedrill(["grade", "--shard=3/2"]);
+    let ended = run(wrong.args(line.split(' ')), "").expect(2);
+    assert!(ended.stderr.contains("expected I/N"), "{ended:?}");
+}
+
+#[test]
+fn a_saved_result_is_reused_only_for_what_was_graded() {
+    let home = home_with_small_lab();
+    write_lab(&home, "labs/other", "/root/other");
+    let submit = |script: &str| fs::write(home.path().join("a.sh"), script).expect("written");
+    let expect = |line: &str, hundredths: u64, message: &str| {
+        let (results, stderr) = grade(&home, &format!("{line} --submission=a.sh --results=res"));
+        assert_eq!(
+            results[0]["report"]["earned_hundredths"], hundredths,
+            "{line}"
+        );
+        assert!(stderr.contains(message), "{line}: {stderr}");
+        assert_eq!(stderr.contains("reusing"), message == "reusing", "{line}");
+        results
+    };
+    submit("true");
+    expect("labs/small", 0, "");
+    submit("touch /root/done");
+    let results = expect("labs/small", 100, "the submission changed");
+    expect("labs/other", 0, "");
+    expect("labs/small", 100, "reusing");
+    expect("labs/small --seed=1", 100, "the seed changed");
+    expect(
+        "labs/small --seed=1 --time-limit=599",
+        100,
+        "the limits changed",
+    );
+
+    let sha256 = |file: &str| {
+        let bytes = fs::read(home.path().join(file)).expect("a file");
+        format!("{:x}", Sha256::digest(bytes))
+    };
+    let source = home
+        .path()
+        .canonicalize()
+        .expect("a path")
+        .join("labs/small");
+    let provenance = json!({
+        "source": source,
+        "sha256": sha256("labs/small/lab.toml"),
+        "kubedrill_version": env!("CARGO_PKG_VERSION"),
+    });
+    assert_eq!(results[0]["report"]["provenance"], provenance);
+    assert_eq!(results[0]["submission_sha256"], sha256("a.sh"));
+
+    write_lab(&home, "labs/small", "/root/changed");
+    expect("labs/small --seed=1 --time-limit=599", 0, "the lab changed");
+}
+
+#[test]
+fn the_current_directory_cannot_replace_a_lab() {
+    let home = home_with_small_lab();
+    for dir in ["labs/install-etcdctl", "install-etcdctl"] {
+        write_lab(&home, dir, "/etc/hostname");
+    }
+    fs::write(home.path().join("a.sh"), "true").expect("written");
+    let without_labs = |args: &[&str]| run(home.kubedrill(args).env_remove("KUBEDRILL_LABS"), "");
+    let graded = without_labs(&["grade", "install-etcdctl", "--submission=a.sh"]).expect(1);
+    assert!(graded.stdout.contains("(built-in, sha256 "), "{graded:?}");
+    let started = without_labs(&["start", "install-etcdctl"]).expect(1);
+    assert!(
+        started.stderr.contains("write `labs/install-etcdctl`"),
+        "{started:?}"
+    );
+    let resumed = without_labs(&["start", "labs/install-etcdctl", "--resume"]).expect(2);
+    assert!(
+        resumed.stderr.contains("belongs to another lab"),
+        "{resumed:?}"
+    );
+    let refused = without_labs(&["grade", "small", "--submission=a.sh"]).expect(2);
+    assert!(refused.stderr.contains("give its path"), "{refused:?}");
+}
+
+#[test]
+fn links_and_special_files_are_not_run_and_cost_nobody_else_a_grade() {
+    let home = home_with_small_lab();
+    let setup = "mkdir private; echo 'touch /root/done' >private/right.sh; mkfifo fifo; \
+                 ln -s private/right.sh link; ln -s private dir; ln -s /dev/zero zero; \
+                 truncate -s 1T huge";
+    let mut bash = Command::new("bash");
+    run(bash.args(["-ec", setup]).current_dir(home.path()), "").expect(0);
+    let cases = [
+        ("link", "it is a symbolic link"),
+        ("dir/right.sh", "dir is a symbolic link"),
+        ("zero", "it is a symbolic link"),
+        ("fifo", "not a regular file"),
+        ("private", "not a regular file"),
+        ("huge", "larger than 1024 KiB"),
+        ("private/right.sh", ""),
+    ];
+    let flags = cases.map(|(file, _)| format!("--submission={file}"));
+    let (results, _) = grade(&home, &format!("labs/small {}", flags.join(" ")));
+    for (index, (file, reason)) in cases.iter().enumerate() {
+        let report = &results[index]["report"];
+        let remark = report["remark"].as_str().unwrap_or_default();
+        assert!(remark.contains(reason), "{file}: {report}");
+        assert_eq!(
+            report["earned_hundredths"] == 100,
+            reason.is_empty(),
+            "{file}"
         );
     }
-    assert_eq!(
-        named,
-        [vec!["file=a.sh", "file=c.sh"], vec!["file=b.sh"]].map(|names| names
-            .into_iter()
-            .map(|name| name[5..].to_owned())
-            .collect::<Vec<_>>())
-    );
-    let ended = run(
-        home.kubedrill(["grade", "--shard", "3/2", "--submission", "a.sh"])
-            .arg(&lab),
-        "",
-    )
-    .expect(2);
-    assert!(ended.stderr.contains("expected I/N"), "{ended:?}");
 }

@@ -42,6 +42,7 @@ mod lab_connect;
 mod lab_custom_kinds;
 mod lab_exam;
 mod lab_faults;
+mod lab_hostile;
 mod lab_interrupts;
 mod lab_many;
 mod lab_mistakes;

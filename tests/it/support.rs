@@ -116,6 +116,16 @@ fn collect(mut from: impl Read + Send + 'static, said: Said, is_error: bool) -> 
     })
 }
 
+fn command_line(args: &[&str]) -> String {
+    format!(
+        "exec \"$KUBEDRILL\"{}",
+        args.iter()
+            .map(|arg| format!(" '{arg}'"))
+            .collect::<Vec<_>>()
+            .concat()
+    )
+}
+
 impl Running {
     pub fn start(command: &mut Command) -> Self {
         let mut child = command
@@ -144,30 +154,29 @@ impl Running {
 
     /// kubedrill on a terminal of its own; what is printed comes as standard output.
     pub fn on_a_terminal(home: &Home, args: &[&str]) -> Self {
-        Self::typed(home, "", args)
+        Self::typed(home, &command_line(args))
     }
 
     /// The same on a terminal that says how large it is: 80 columns, 24 rows.
     pub fn on_a_small_terminal(home: &Home, args: &[&str]) -> Self {
-        Self::typed(home, "stty cols 80 rows 24; ", args)
+        Self::typed(
+            home,
+            &format!("stty cols 80 rows 24; {}", command_line(args)),
+        )
     }
 
-    fn typed(home: &Home, before: &str, args: &[&str]) -> Self {
-        let program = program();
-        let mut line = format!("{before}exec '{}'", program.display());
-        for arg in args {
-            line += &format!(" '{arg}'");
-        }
+    /// A shell command on a terminal of its own. `$KUBEDRILL` is the program under test.
+    pub fn typed(home: &Home, line: &str) -> Self {
         let mut command = Command::new("script");
         command.args([
             "--quiet",
             "--return",
             "--flush",
             "--command",
-            &line,
+            line,
             "/dev/null",
         ]);
-        home.set_up(&mut command);
+        home.set_up(command.env("KUBEDRILL", program()));
         Self::start(&mut command)
     }
 

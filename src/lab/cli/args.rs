@@ -122,7 +122,7 @@ fn name_and_value(text: &str) -> Result<(String, String), String> {
 }
 
 /// Checks that `text` names an executable file and returns its absolute path.
-fn program(text: &str) -> Result<PathBuf, String> {
+pub fn program(text: &str) -> Result<PathBuf, String> {
     let path = fs::canonicalize(text).map_err(|error| error.to_string())?;
     let metadata = fs::metadata(&path).map_err(|error| error.to_string())?;
     if metadata.is_dir() {
@@ -298,6 +298,9 @@ pub struct Verify {
     /// Also run each solution without each of its commands; it must then lose points
     #[arg(long)]
     pub incomplete: bool,
+    /// Run only the untouched case and the first solution of each lab
+    #[arg(long, conflicts_with = "incomplete")]
+    pub quick: bool,
     /// Run only cases with this text in their name, such as a script's file name, or `without:` for
     /// those that --incomplete adds
     #[arg(long, value_name = "TEXT")]
@@ -332,12 +335,13 @@ pub enum GradeFormat {
 
 #[derive(Debug, Group)]
 pub struct Grade {
-    /// Name or directory of the lab
+    /// Name of a lab that is built in or in KUBEDRILL_LABS, or its directory, such as ./labs/NAME
     pub lab: String,
     /// A bash script that attempts the lab; can be repeated
     #[arg(long = "submission", value_name = "FILE", required = true)]
     pub submissions: Vec<PathBuf>,
-    /// Seed for the lab's variables [default: random, the same for all submissions]
+    /// Seed for the lab's variables [default: derived from the lab, so that all shards and runs
+    /// agree; students can work it out, so pass a secret one where marks matter]
     #[arg(long)]
     pub seed: Option<u64>,
     /// Number of submissions to grade in parallel
@@ -346,7 +350,8 @@ pub struct Grade {
     /// Grade only every Nth submission, starting with the Ith, to split the work across machines
     #[arg(long, value_name = "I/N")]
     pub shard: Option<Shard>,
-    /// Save each result in this directory, and reuse the results found there
+    /// Save each result in this directory, and reuse those of the same lab, submission, seed, limits
+    /// and version
     #[arg(long, value_name = "DIR")]
     pub results: Option<PathBuf>,
     /// Output format

@@ -4,6 +4,7 @@ use std::{
     collections::HashSet,
     io::{self, Read},
     path::Path,
+    process::Stdio,
     thread,
     time::{Duration, Instant},
 };
@@ -70,21 +71,26 @@ fn one(fabric: &Fabric, fault: &Fault, now: i64) -> Result<(), String> {
 /// Reads a node's file. An ordinary user can't open the files of the lab's other users from
 /// outside, so root on the node reads those.
 fn read_file(fabric: &Fabric, node: &str, path: &str) -> io::Result<Vec<u8>> {
+    let limit = fault::MAX_FILE_BYTES as u64 + 1;
+    let mut bytes = Vec::new();
     match fabric.open_in_node(node, Path::new(path)) {
         Err(denied) if denied.kind() == io::ErrorKind::PermissionDenied => {
             let cat = fabric.command(node, &Exec::new(["cat", path]));
-            let output = cat.map_err(io::Error::other)?.output()?;
-            output
-                .status
-                .success()
-                .then_some(output.stdout)
-                .ok_or(denied)
+            let mut cat = cat.map_err(io::Error::other)?;
+            cat.stdin(Stdio::null()).stderr(Stdio::null());
+            let mut cat = cat.stdout(Stdio::piped()).spawn()?;
+            if let Some(output) = cat.stdout.take() {
+                output.take(limit).read_to_end(&mut bytes)?;
+            }
+            if !cat.wait()?.success() {
+                return Err(denied);
+            }
         }
-        file => {
-            let mut bytes = Vec::new();
-            file?.read_to_end(&mut bytes)?;
-            Ok(bytes)
-        }
+        file => drop(file?.take(limit).read_to_end(&mut bytes)?),
+    }
+    match bytes.len() > fault::MAX_FILE_BYTES {
+        true => Err(io::ErrorKind::FileTooLarge.into()),
+        false => Ok(bytes),
     }
 }
 

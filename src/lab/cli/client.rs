@@ -38,7 +38,7 @@ enum Line {
 /// Nothing is listening on the socket, or the answer is malformed.
 pub fn ask(socket: &Path, request: &Request) -> io::Result<Asked> {
     let answer = exchange(socket, request)?;
-    io::stdout().write_all(answer.text.as_bytes())?;
+    print!("{}", answer.text);
     if !answer.trouble.is_empty() {
         let page = Page::for_stdout();
         eprintln!(

@@ -2,7 +2,7 @@
 
 use std::{io, path::PathBuf};
 
-use lab_format::LoadError;
+use lab_format::{InvalidName, LoadError};
 
 use crate::{diagnostic, host::Lack, page::Page, paint::Paint, tools::Missing};
 
@@ -21,6 +21,8 @@ pub mod status {
 pub enum Error {
     #[error("{0}")]
     Usage(String),
+    #[error(transparent)]
+    Name(#[from] InvalidName),
     #[error(transparent)]
     Load(#[from] LoadError),
     #[error(transparent)]
@@ -81,7 +83,7 @@ impl From<sandbox::Preflight> for Error {
 impl Error {
     pub fn status(&self) -> u8 {
         match self {
-            Self::Usage(_) | Self::Load(_) => status::USAGE,
+            Self::Usage(_) | Self::Name(_) | Self::Load(_) => status::USAGE,
             Self::Session(
                 lab_format::session::Error::Missing(_) | lab_format::session::Error::Busy(_),
             ) => status::USAGE,

@@ -5,34 +5,51 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use lab_format::{Order, standard};
+use lab_format::{Name, Order, standard};
 
 use crate::error::Error;
 
-/// The search path for labs, in order of precedence: `./labs`, `$KUBEDRILL_LABS`, and the built-in
-/// labs.
+/// The directories of labs that the user chose, or that came with the program, in order of
+/// precedence: `$KUBEDRILL_LABS` and the built-in labs.
+fn trusted_shelves() -> Vec<PathBuf> {
+    let chosen = env::var_os("KUBEDRILL_LABS").map(PathBuf::from);
+    let shelves = chosen.into_iter().chain([standard::SHELF.into()]);
+    shelves.filter(|shelf| standard::is_dir(shelf)).collect()
+}
+
+/// The search path for labs. `./labs` comes last: the current directory may be anybody's, so it can
+/// add labs but never replace one.
 fn shelves() -> Vec<PathBuf> {
-    let mut shelves = vec![PathBuf::from(LABS)];
-    shelves.extend(env::var_os("KUBEDRILL_LABS").map(PathBuf::from));
-    shelves.push(standard::SHELF.into());
-    shelves.retain(|shelf| standard::is_dir(shelf));
+    let mut shelves = trusted_shelves();
+    shelves.extend(Some(PathBuf::from(LABS)).filter(|labs| labs.is_dir()));
     shelves
 }
 
 const LABS: &str = "labs";
 
-/// Resolves a path from the command line. A leading `labs` means the first of the [`shelves`].
+/// Resolves a path from the command line. If there is no `./labs`, a leading `labs` means the first
+/// of the [`shelves`].
 pub fn path(typed: &str) -> PathBuf {
     match (Path::new(typed).strip_prefix(LABS), shelves().first()) {
-        (Ok(below), Some(shelf)) => shelf.join(below),
+        (Ok(below), Some(shelf)) if !Path::new(LABS).is_dir() => shelf.join(below),
         _ => typed.into(),
     }
+}
+
+/// Whether `path` stays in `shelf` after resolving links. Tells the user if it doesn't.
+fn stays_in(shelf: &Path, path: &Path) -> bool {
+    let leads_out = path.is_symlink() && !standard::is_inside(shelf, path);
+    if leads_out {
+        let path = path.display();
+        eprintln!("kubedrill: ignoring {path}: it is a link that leads out of its directory");
+    }
+    !leads_out
 }
 
 /// Canonicalizes `path`, unless it is built in.
 fn absolute(path: &Path) -> Result<PathBuf, Error> {
     if standard::holds(path) {
-        return Ok(path.to_owned());
+        return Ok(path.components().collect());
     }
     fs::canonicalize(path).map_err(|source| Error::Io {
         what: "open",
@@ -56,7 +73,7 @@ pub fn order() -> Result<Order, Error> {
 /// The labs in a directory, sorted by name.
 pub fn labs_in(shelf: &Path) -> Vec<PathBuf> {
     let mut labs = standard::entries(shelf);
-    labs.retain(|dir| is_lab(dir));
+    labs.retain(|dir| is_lab(dir) && stays_in(shelf, dir));
     labs
 }
 
@@ -88,22 +105,15 @@ fn nearest_of_each(on: impl Fn(&Path) -> Vec<PathBuf>) -> Vec<PathBuf> {
 /// # Errors
 /// There is no such lab.
 pub fn lab(wanted: &str) -> Result<PathBuf, Error> {
-    let path = path(wanted);
-    let dir = if path.file_name().is_some_and(|name| name == "lab.toml") {
-        path.parent().unwrap_or(Path::new("."))
-    } else {
-        &path
-    };
-    if is_lab(dir) {
-        return absolute(dir);
+    let dir = without_file(path(wanted));
+    if let Some(lab) = lab_by_name(&shelves(), wanted) {
+        mention_namesake(&lab, wanted);
+        return absolute(&lab);
+    }
+    if is_lab(&dir) {
+        return absolute(&dir);
     }
     let labs = all();
-    if let Some(lab) = labs
-        .iter()
-        .find(|lab| lab.file_name() == Some(wanted.as_ref()))
-    {
-        return absolute(lab);
-    }
     let names: Vec<&str> = labs
         .iter()
         .filter_map(|lab| lab.file_name()?.to_str())
@@ -114,7 +124,7 @@ pub fn lab(wanted: &str) -> Result<PathBuf, Error> {
         )));
     }
     if wanted.contains('/') {
-        return Err(Error::Usage(match standard::is_dir(dir) {
+        return Err(Error::Usage(match standard::is_dir(&dir) {
             true => format!("the directory {wanted} has no lab.toml"),
             false => format!("no such directory: {wanted}"),
         }));
@@ -127,6 +137,58 @@ pub fn lab(wanted: &str) -> Result<PathBuf, Error> {
     Err(Error::Usage(message))
 }
 
+/// Like [`lab`], for `grade`, whose current directory may be a student's checkout. A name is never
+/// looked up there, and a path means only itself.
+///
+/// # Errors
+/// There is no such lab.
+pub fn lab_to_grade(wanted: &str) -> Result<PathBuf, Error> {
+    if let Some(lab) = lab_by_name(&trusted_shelves(), wanted) {
+        return absolute(&lab);
+    }
+    let dir = without_file(wanted.into());
+    if wanted.parse::<Name>().is_err() && is_lab(&dir) {
+        return absolute(&dir);
+    }
+    let elsewhere = lab(wanted)?;
+    Err(Error::Usage(match wanted.contains('/') {
+        true => format!("no such directory: {wanted}"),
+        false => format!(
+            "`grade` doesn't look for `{wanted}` in the current directory, which may be a \
+             student's; if you trust {}, give its path",
+            elsewhere.display()
+        ),
+    }))
+}
+
+/// The directory of `path` if that names a `lab.toml`, and otherwise `path`.
+fn without_file(path: PathBuf) -> PathBuf {
+    match path.ends_with("lab.toml") {
+        true => path.with_file_name("."),
+        false => path,
+    }
+}
+
+fn lab_by_name(shelves: &[PathBuf], wanted: &str) -> Option<PathBuf> {
+    let name: Name = wanted.parse().ok()?;
+    let shelf = shelves.iter().find(|shelf| {
+        let dir = shelf.join(&name);
+        is_lab(&dir) && stays_in(shelf, &dir)
+    });
+    Some(shelf?.join(name))
+}
+
+/// Tells the user if the current directory has a different lab of the same name as `chosen`.
+fn mention_namesake(chosen: &Path, name: &str) {
+    let text = |dir: &Path| standard::read(dir, &dir.join("lab.toml")).ok();
+    let namesakes = [Path::new(LABS).join(name), Path::new(".").join(name)];
+    let differs = |dir: &&PathBuf| is_lab(dir) && text(dir) != text(chosen);
+    if let Some(other) = namesakes.iter().find(differs) {
+        let (source, other) = (standard::source(chosen), other.display());
+        eprintln!("Using `{name}` ({source}). For the one in this directory, write `{other}`.");
+    }
+}
+
 fn pack_by_name(wanted: &str) -> Option<PathBuf> {
     let mut packs = all_packs().into_iter();
     packs.find(|file| file.file_stem() == Some(wanted.as_ref()))
@@ -134,8 +196,10 @@ fn pack_by_name(wanted: &str) -> Option<PathBuf> {
 
 /// The exam packs that belong to a directory of labs, sorted by name.
 pub fn packs_in(shelf: &Path) -> Vec<PathBuf> {
-    let mut packs = standard::entries(&shelf.join(PACKS));
-    packs.retain(|file| is_pack(file));
+    let dir = shelf.join(PACKS);
+    let mut packs = standard::entries(&dir);
+    let is_inside = stays_in(shelf, &dir);
+    packs.retain(|file| is_inside && is_pack(file));
     packs
 }
 
@@ -165,7 +229,9 @@ pub fn pack(wanted: &str) -> Result<PathBuf, Error> {
         pack_by_name(wanted)
     };
     if let Some(file) = found {
-        return absolute(&file);
+        // The file itself may be a link, which loading it checks.
+        let name = file.file_name().unwrap_or_default();
+        return Ok(absolute(&file.with_file_name("."))?.join(name));
     }
     if lab(wanted).is_ok() {
         return Err(Error::Usage(format!(
@@ -209,7 +275,7 @@ pub fn packs(wanted: &str) -> Vec<PathBuf> {
 /// No lab matches.
 pub fn labs(wanted: &str) -> Result<Vec<PathBuf>, Error> {
     let path = path(wanted);
-    if standard::is_dir(&path) && !is_lab(&path) {
+    if standard::is_dir(&path) && !is_lab(&path) && lab_by_name(&shelves(), wanted).is_none() {
         let labs = labs_in(&path);
         if labs.is_empty() {
             return Err(Error::Usage(format!(

@@ -9,14 +9,14 @@ use std::{
     ffi::OsString,
     fs, io,
     os::unix::process::CommandExt,
-    path::{Path, PathBuf},
+    path::Path,
     process,
     sync::atomic::{AtomicBool, Ordering},
     thread,
     time::{Duration, Instant},
 };
 
-use lab_format::session::Session;
+use lab_format::{Name, session::Session};
 use nix::{
     errno::Errno,
     sys::{
@@ -35,7 +35,7 @@ use signal_hook::{
 use crate::{
     error::{self, Error},
     host::PARENT,
-    sitting,
+    stage,
 };
 
 /// Environment variable that makes kubedrill delete the session directory in its only argument. The
@@ -129,12 +129,13 @@ fn await_children() {
 pub fn clean_up(args: &[OsString]) -> Option<u8> {
     let status = env::var(CLEAN_UP).ok()?.parse().ok()?;
     let dir = Path::new(args.get(1)?);
-    let (home, name) = (dir.parent()?.parent()?, dir.file_name()?.to_str()?);
-    let session = Session::at(home, name);
+    let (home, name) = (stage::home().ok()?, Name::from_dir(dir).ok()?);
+    let sessions = [Session::at(&home, &name), Session::for_exam(&home, &name)];
+    let session = sessions.into_iter().find(|one| one.dir() == dir)?;
     let begun = Instant::now();
     await_children();
     // Their descendants may take a little longer to exit.
-    while session.dir().exists() && sitting::remove(&session).is_err() {
+    while session.remove().is_err() {
         if begun.elapsed() > PATIENCE {
             eprintln!("\nkubedrill: interrupted; `kubedrill stop {name}` cleans up");
             break;
@@ -143,10 +144,9 @@ pub fn clean_up(args: &[OsString]) -> Option<u8> {
     }
     if env::var_os(PARENT).is_some() {
         // The home directory was created for this run. Remove only empty directories.
-        let made = env::var_os("KUBEDRILL_HOME").map_or_else(|| home.to_owned(), PathBuf::from);
-        let _ = fs::remove_dir(made.join("images"));
+        let _ = fs::remove_dir(home.join("images"));
         let dirs = session.dir().ancestors().skip(1);
-        for dir in dirs.take_while(|dir| dir.starts_with(&made)) {
+        for dir in dirs.take_while(|dir| dir.starts_with(&home)) {
             let _ = fs::remove_dir(dir);
         }
     }

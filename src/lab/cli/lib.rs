@@ -26,9 +26,11 @@ mod paint;
 mod question;
 mod render;
 mod script;
+mod script_output;
 mod serve;
 mod sitting;
 mod stage;
+mod template_worker;
 mod tools;
 mod verbs;
 mod waiting;
@@ -41,10 +43,12 @@ use crate::page::Page;
 
 pub use client::{is_on_a_node, is_word, run_on_node, run_word};
 pub use grade::inside as run_grader;
+pub use template_worker::run as run_template_worker;
 
 /// Runs a command. `args[0]` is the program's name, and `labs` are the built-in labs.
 pub fn run(args: Vec<OsString>, labs: lab_format::standard::Files) -> ExitCode {
     lab_format::standard::provide(labs);
+    lab_format::template::isolate(template_worker::command);
     if let Some(status) = interrupt::clean_up(&args) {
         return ExitCode::from(status);
     }

@@ -17,9 +17,13 @@ use std::{
 };
 
 use clap::Args;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::script_output::DRAIN_TIMEOUT;
 
 /// Limits for a script on standard input. 0 means no limit.
-#[derive(Debug, Clone, Copy, Default, Args)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Args, Serialize, Deserialize, JsonSchema)]
 pub struct Limits {
     /// Stop a script after this time, then grade; 0 for no limit
     #[arg(long, value_name = "SECONDS", default_value_t = 0)]
@@ -76,10 +80,6 @@ impl fmt::Display for Exceeded {
 const PAUSE: Duration = Duration::from_millis(50);
 const FILES_PAUSE: Duration = Duration::from_secs(1);
 
-/// How long to wait for remaining output after the script exits. Its background processes may keep
-/// the pipe open forever.
-const LAST_WORDS: Duration = Duration::from_millis(500);
-
 /// Runs `command` within `limits`. With an output limit, both of its streams are copied to `out`;
 /// otherwise they stay as configured. The disk limit applies to the directory `files`. `is_stopped`
 /// is polled every 50 ms and cancels the run.
@@ -111,7 +111,7 @@ pub fn run(
     command.stdout(Stdio::null()).stderr(Stdio::null());
     let (status, exceeded) = watch(&mut child, limits, files, is_stopped, &printed)?;
     // Nothing is ever sent: the channel closes when the stream has ended.
-    let _ = ended.recv_timeout(LAST_WORDS);
+    let _ = ended.recv_timeout(DRAIN_TIMEOUT);
     // A fast script can exceed a limit and exit between two polls.
     let exceeded = exceeded
         .or_else(|| files_over(limits, files))

@@ -7,6 +7,8 @@ use std::{
     time::{Duration, Instant},
 };
 
+use grade::verdict::visible;
+
 /// The delay before the line appears.
 const SILENCE: Duration = Duration::from_millis(500);
 const BETWEEN: Duration = Duration::from_millis(200);
@@ -45,12 +47,12 @@ impl Looking {
                     let line = line(doing, &what, begun.elapsed().as_secs(), columns);
                     let length = line.chars().count();
                     let blank = " ".repeat(width.saturating_sub(length));
-                    eprint!("\r{line}{blank}");
+                    let _ = write!(io::stderr(), "\r{line}{blank}");
                     width = length;
                 }
             }
             if width > 0 {
-                eprint!("\r{}\r", " ".repeat(width));
+                let _ = write!(io::stderr(), "\r{}\r", " ".repeat(width));
             }
             let _ = io::stderr().flush();
         });
@@ -64,7 +66,7 @@ impl Looking {
     pub fn at(&self, what: &str) {
         if let Some(tell) = &self.tell {
             // The receiving thread outlives the sender.
-            let _ = tell.send(what.to_owned());
+            let _ = tell.send(visible(what));
         }
     }
 }

@@ -460,7 +460,7 @@ fn hint(stage: &Stage, wanted: Option<&str>, page: Page) -> Result<String, Error
     let taken = record.hints.entry(task.id.clone()).or_insert(0);
     // The last hint can be read again at no further cost.
     let again = *taken == task.hints.len();
-    *taken = (*taken + 1).min(task.hints.len());
+    *taken = taken.saturating_add(1).min(task.hints.len());
     let text = render::hint(task, *taken, again, page);
     stage.session.save(&record)?;
     Ok(text)

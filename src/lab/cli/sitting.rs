@@ -13,7 +13,7 @@ use std::{collections::BTreeMap, fs, io, path::Path, path::PathBuf, time::Durati
 
 use grade::{Paper, Report};
 use lab_format::{
-    keep,
+    Name, keep,
     pack::{Given, Item, Pack},
     session::{Engine, Session},
 };
@@ -22,7 +22,6 @@ use serde::{Deserialize, Serialize};
 use crate::{
     clock::{Leave, Place, State},
     error::Error,
-    stage,
 };
 
 /// The saved state of an exam.
@@ -36,34 +35,19 @@ pub struct Sitting {
     pub given: Given,
     pub engine: Engine,
     /// The unfinished labs, the current one first.
-    pub queue: Vec<String>,
+    pub queue: Vec<Name>,
     /// The lab that has been entered but not graded since. Stays set after an interruption.
-    pub open: Option<String>,
+    pub open: Option<Name>,
     /// Whether the student has confirmed once that `next` is final.
     #[serde(default)]
     pub warned: bool,
     /// Each lab's report from when the student last left it.
-    pub reports: BTreeMap<String, Report>,
-}
-
-/// The directory for exams inside kubedrill's home directory.
-pub fn home(home: &Path) -> PathBuf {
-    home.join("exams")
-}
-
-/// The session of the exam `pack`, which need not exist.
-pub fn room(at: &Path, pack: &str) -> Session {
-    Session::at(&home(at), pack).with_images_of(&Session::at(at, pack))
-}
-
-/// The session of a lab of the exam.
-pub fn lab_session(room: &Session, lab: &str) -> Session {
-    Session::at(room.dir(), lab).with_images_of(room)
+    pub reports: BTreeMap<Name, Report>,
 }
 
 /// The path of the report of the last finished attempt at `pack`.
-pub fn report_file(at: &Path, pack: &str) -> PathBuf {
-    home(at).join("reports").join(format!("{pack}.json"))
+pub fn report_file(at: &Path, pack: &Name) -> PathBuf {
+    at.join("exams/reports").join(format!("{pack}.json"))
 }
 
 /// Saves an exam's report and returns its path.
@@ -89,9 +73,9 @@ pub fn keep_report(at: &Path, paper: &Paper) -> Result<PathBuf, Error> {
 ///
 /// # Errors
 /// There is none, or it is damaged.
-pub fn kept_report(at: &Path, pack: &str) -> Result<Paper, Error> {
+pub fn kept_report(at: &Path, pack: &Name) -> Result<Paper, Error> {
     let path = report_file(at, pack);
-    let text = match fs::read(&path) {
+    let text = match keep::read(&path, keep::MAX_STATE_BYTES) {
         Ok(text) => text,
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             return Err(Error::Usage(format!(
@@ -131,8 +115,11 @@ impl Sitting {
     /// # Errors
     /// The file is damaged or unreadable.
     pub fn load(room: &Session) -> Result<Option<Self>, Error> {
+        if !room.is_ours() {
+            return Ok(None);
+        }
         let path = file(room);
-        let text = match fs::read(&path) {
+        let text = match keep::read(&path, keep::MAX_STATE_BYTES) {
             Ok(text) => text,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             Err(source) => {
@@ -163,7 +150,7 @@ impl Sitting {
     /// What the student sees of each lab in `pack`.
     pub fn places(&self, pack: &Pack) -> Vec<Place> {
         let place = |item: &Item| Place {
-            lab: item.lab.clone(),
+            lab: item.lab.to_string(),
             title: item.title.clone(),
             weight: item.weight,
             state: match self.queue.iter().position(|lab| *lab == item.lab) {
@@ -203,36 +190,5 @@ impl Sitting {
             .ok()
             .and_then(|begun| Duration::try_from(jiff::Timestamp::now().duration_since(begun)).ok())
             .unwrap_or_default()
-    }
-}
-
-/// Deletes all files of an exam except its lock. The exam must not be running.
-///
-/// # Errors
-/// A file can't be deleted.
-pub fn clear(room: &Session) -> Result<(), Error> {
-    for lab in Session::all(room.dir())? {
-        stage::remove(&lab)?;
-    }
-    stage::clear(room)
-}
-
-/// Like [`clear`], but also deletes the exam's directory.
-///
-/// # Errors
-/// A file can't be deleted.
-pub fn remove(room: &Session) -> Result<(), Error> {
-    clear(room)?;
-    stage::remove(room)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn labs_of_an_exam_use_the_users_images() {
-        let lab = lab_session(&room(Path::new("/state"), "pack"), "lab");
-        assert_eq!(lab.images_dir(), Path::new("/state/images"));
     }
 }

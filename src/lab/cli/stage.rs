@@ -10,7 +10,7 @@ use std::{
 
 use grade::{Facts, Report, exam::Scene};
 use lab_format::{
-    Lab,
+    Lab, Name, keep,
     progress::{self, Best, Kind},
     provision,
     session::{Engine, Grade, Lock, Record, Session},
@@ -96,7 +96,7 @@ impl Stage {
         can_run(&lab)?;
         let home = Home::of_sessions()?;
         let lock = session.lock()?;
-        clear(&session)?;
+        session.clear()?;
         let left = session.clone();
         let prepared = home
             .has_room(Needs::of(lab.cluster))
@@ -105,7 +105,7 @@ impl Stage {
         prepared.map_err(|error| {
             let full = home.is_not_full();
             // Don't leave a half-built lab behind. The original error is the one to report.
-            let _ = remove(&left);
+            let _ = left.remove();
             full.map_or_else(Error::from, |()| error)
         })
     }
@@ -179,7 +179,13 @@ impl Stage {
         let mut lab = grade::load_with(&record.lab_dir, record.seed, &record.given)?;
         lab.tasks
             .retain(|task| record.tasks.is_empty() || record.tasks.contains(&task.id));
-        let spec: FabricSpec = load(&session.grader_dir().join("fabric.json"))?;
+        if lab.tasks.is_empty() {
+            let message = format!("the tasks of `{}` have changed; use --again", lab.id);
+            return Err(Error::Usage(message));
+        }
+        session.require_no_links()?;
+        let mut spec: FabricSpec = load(&session.grader_dir().join("fabric.json"))?;
+        provision::rebind(&mut spec, &session);
         let facts: Facts = load(&session.grader_dir().join("facts.json"))?;
         let scene = scene(&spec, &lab);
         // If the supervisor was killed, its fabric may still be shutting down.
@@ -269,7 +275,7 @@ impl Stage {
 
     /// Total time spent in the lab, excluding breaks.
     fn worked(&self) -> Duration {
-        self.worked_before + self.since.elapsed()
+        self.worked_before.saturating_add(self.since.elapsed())
     }
 
     /// The student's progress as of the last grade.
@@ -303,13 +309,13 @@ impl Drop for Stage {
 ///
 /// # Errors
 /// The file can't be written.
-pub fn keep_best(kind: Kind, name: &str, result: Best) -> Result<(), Error> {
+pub fn keep_best(kind: Kind, name: &Name, result: Best) -> Result<(), Error> {
     if std::env::var_os(PARENT).is_some() {
         return Ok(());
     }
     progress::keep(&home()?, kind, name, result).map_err(|source| Error::Io {
         what: "save the best result of",
-        path: name.into(),
+        path: name.as_str().into(),
         source,
     })
 }
@@ -330,6 +336,11 @@ fn pace(record: &Record) -> Pace {
 
 /// Boots the nodes. They mount the image store, which the user may not have yet, or may have deleted.
 fn boot(spec: &FabricSpec, session: &Session) -> Result<Fabric, Error> {
+    // These paths may come from saved state, and nodes can read what they lead to.
+    for (_, path) in spec.nodes.iter().flat_map(|node| &node.binaries) {
+        let unusable = |why| Error::Usage(format!("can't use {}: {why}", path.display()));
+        args::program(&path.to_string_lossy()).map_err(unusable)?;
+    }
     let path = session.images_dir();
     image::Store::new(&path)
         .create()
@@ -339,51 +350,6 @@ fn boot(spec: &FabricSpec, session: &Session) -> Result<Fabric, Error> {
             source: std::io::Error::other(error),
         })?;
     Ok(Fabric::start(spec)?)
-}
-
-/// Deletes all files of a session except its lock, after stopping any leftover nodes.
-///
-/// # Errors
-/// A file can't be deleted.
-pub fn clear(session: &Session) -> Result<(), Error> {
-    if let Some(leftover) = Fabric::attach(&session.fabric_dir())? {
-        leftover.stop()?;
-    }
-    if session.fabric_dir().exists() {
-        sandbox::remove_session(&session.fabric_dir())?;
-    }
-    let dir = session.dir();
-    for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
-        // The caller holds the lock. It is deleted later, with the directory.
-        if entry.file_name() == "lock" {
-            continue;
-        }
-        let path = entry.path();
-        let removed = if path.is_dir() {
-            fs::remove_dir_all(&path)
-        } else {
-            fs::remove_file(&path)
-        };
-        removed.map_err(|source| Error::Io {
-            what: "remove",
-            path,
-            source,
-        })?;
-    }
-    Ok(())
-}
-
-/// Like [`clear`], but also deletes the session's directory.
-///
-/// # Errors
-/// A file can't be deleted.
-pub fn remove(session: &Session) -> Result<(), Error> {
-    clear(session)?;
-    fs::remove_dir_all(session.dir()).map_err(|source| Error::Io {
-        what: "remove",
-        path: session.dir().to_owned(),
-        source,
-    })
 }
 
 fn environment(lab: &Lab) -> Vec<(String, String)> {
@@ -420,7 +386,7 @@ fn save<T: serde::Serialize>(path: &Path, value: &T) -> Result<(), Error> {
 }
 
 fn load<T: serde::de::DeserializeOwned>(path: &Path) -> Result<T, Error> {
-    let text = fs::read(path).map_err(|source| Error::Io {
+    let text = keep::read(path, keep::MAX_STATE_BYTES).map_err(|source| Error::Io {
         what: "read",
         path: path.into(),
         source,

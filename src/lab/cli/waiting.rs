@@ -1,7 +1,7 @@
 //! Waits for a lab's cluster to come up, and runs its setup steps with timeouts.
 
 use std::{
-    io::{Read, Seek, Write},
+    io::{Seek, Write},
     net::Ipv4Addr,
     process::Stdio,
     sync::mpsc::{self, RecvTimeoutError},
@@ -17,7 +17,7 @@ use lab_format::{
 };
 use sandbox::{Exec, Fabric};
 
-use crate::error::Error;
+use crate::{error::Error, script_output};
 
 /// Waits until the external etcd members, the API servers and the nodes are up, and installs the
 /// add-ons.
@@ -155,6 +155,9 @@ fn finish(fabric: &Fabric, node: &str, step: &str, exec: &Exec) -> Result<(), Er
 /// The default timeout: more than any built-in step takes on a busy machine.
 const SECONDS: u32 = 600;
 
+/// How much of a failed step's output is shown.
+const QUOTED_BYTES: u64 = 16 << 10;
+
 /// Runs a setup command, and kills it after `seconds`.
 fn within(
     fabric: &Fabric,
@@ -199,12 +202,8 @@ fn within(
     if status.is_some_and(|status| status.success()) {
         return Ok(());
     }
-    let mut words = Vec::new();
-    printed
-        .rewind()
-        .and_then(|()| printed.read_to_end(&mut words))
-        .map_err(trouble)?;
-    let output = String::from_utf8_lossy(&words).trim().to_owned();
+    let output = script_output::tail(&mut printed, QUOTED_BYTES).map_err(trouble)?;
+    let output = output.trim().to_owned();
     let (step, node) = (step.to_owned(), node.to_owned());
     Err(match status {
         Some(status) => Error::Setup {

@@ -118,9 +118,15 @@ impl Diagnostics {
         &self.source.text
     }
 
-    /// All errors, sorted by position.
+    /// The file's name, as given.
+    pub fn file(&self) -> &str {
+        &self.source.file
+    }
+
+    /// The first hundred errors, sorted by position.
     pub fn into_sorted(mut self) -> Vec<Diagnostic> {
         self.found.sort_by_key(|d| (d.span.start, d.span.end));
+        self.found.truncate(100);
         self.found
     }
 }
@@ -129,6 +135,7 @@ impl Diagnostics {
 pub fn nearest<'a>(word: &str, known: &[&'a str]) -> Option<&'a str> {
     known
         .iter()
+        .filter(|candidate| word.len() <= 4 * (candidate.len() + 1))
         .map(|candidate| (distance(word, candidate), *candidate))
         .filter(|(steps, candidate)| *steps <= 1 + candidate.len() / 4)
         .min()

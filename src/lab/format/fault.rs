@@ -11,6 +11,9 @@ mod relay;
 pub use definition::{Fault, FaultKind};
 pub use files::{Contents, apply};
 
+/// The size limit for the files that faults change, which are held in memory.
+pub const MAX_FILE_BYTES: usize = 512 << 20;
+
 /// A script to run on the node as root after the fault's files are written.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Step {
@@ -29,6 +32,8 @@ pub enum FaultError {
     NoText { file: String, text: String },
     #[error("{0} is not a text file")]
     NoUtf8(String),
+    #[error("{0} would be larger than {limit} MiB", limit = MAX_FILE_BYTES >> 20)]
+    TooLarge(String),
     #[error("{file}: {source}")]
     Certificate {
         file: String,

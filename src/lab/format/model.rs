@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 pub use crate::cluster::{Cluster, Network, Spare};
-use crate::{defaults, fault::Fault};
+use crate::{Name, defaults, fault::Fault};
 
 /// A lab with the values of one run.
 #[derive(Debug, Clone)]
@@ -18,7 +18,10 @@ pub struct Lab {
     /// The directory that contains `lab.toml`.
     pub dir: PathBuf,
     /// The lab's name, which is also the name of its directory.
-    pub id: String,
+    pub id: Name,
+    /// The SHA-256 of `lab.toml`, which holds everything that decides a grade, in hexadecimal.
+    /// Windows line endings are converted first.
+    pub sha256: String,
     /// A one-line title for lists.
     pub title: String,
     /// Shown at the start. May be empty.
@@ -94,6 +97,7 @@ pub struct Until {
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 pub struct Task {
     /// A name that is unique within the lab.
+    #[schemars(with = "Name")]
     pub id: String,
     /// What the task is worth.
     #[serde(default = "defaults::number::<1>")]

@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, io, path::Path};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::{diagnostic::LoadError, read::Document, schema, standard};
+use crate::{Name, defaults, diagnostic::LoadError, read::Document, schema, standard};
 
 /// The file's name.
 pub const FILE: &str = "order.toml";
@@ -22,10 +22,11 @@ pub struct Order {
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 pub struct Group {
     /// The topic, shown as a heading.
+    #[schemars(length(max = defaults::MAX_TITLE_CHARS))]
     pub about: String,
     /// The names of the labs' directories, easiest first.
     #[serde(default)]
-    pub labs: Vec<String>,
+    pub labs: Vec<Name>,
 }
 
 impl Order {
@@ -35,7 +36,7 @@ impl Order {
     /// The file can't be read, or has errors. All of them are returned.
     pub fn load(shelf: &Path) -> Result<Self, LoadError> {
         let path = shelf.join(FILE);
-        let text = match standard::read(&path) {
+        let text = match standard::read(shelf, &path) {
             Ok(text) => text,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Self::default()),
             Err(source) => return Err(LoadError::Missing { path, source }),
@@ -49,7 +50,7 @@ impl Order {
     pub fn after(&self, lab: &str) -> Option<&str> {
         let mut all = self.groups.iter().flat_map(|group| &group.labs);
         all.find(|one| *one == lab)?;
-        all.next().map(String::as_str)
+        all.next().map(Name::as_str)
     }
 }
 

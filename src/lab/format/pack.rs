@@ -11,7 +11,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use crate::{
-    defaults,
+    Name, defaults,
     diagnostic::{LoadError, did_you_mean, list, nearest},
     model::Lab,
     parse::Format,
@@ -98,14 +98,18 @@ pub struct Pack {
     #[serde(skip)]
     pub file: PathBuf,
     /// The file's name without its extension.
-    pub id: String,
+    pub id: Name,
+    /// The SHA-256 of the file, in hexadecimal.
+    #[serde(skip)]
+    pub sha256: String,
     /// A one-line title for lists.
+    #[schemars(length(max = defaults::MAX_TITLE_CHARS))]
     pub title: String,
     /// Shown at the start.
     #[serde(default)]
     pub intro: String,
     /// The time limit.
-    #[serde(default = "defaults::number::<120>")]
+    #[serde(default = "defaults::number::<{ defaults::EXAM_MINUTES }>")]
     #[schemars(range(min = 1, max = 600))]
     pub minutes: u32,
     /// The percentage needed to pass.
@@ -121,7 +125,7 @@ pub struct Pack {
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 pub struct Item {
     /// The id of a lab next to the directory `packs`. Each lab can appear only once.
-    pub lab: String,
+    pub lab: Name,
     /// The lab's directory.
     #[serde(skip)]
     pub dir: PathBuf,
@@ -143,12 +147,19 @@ pub fn schema() -> Value {
     schema::of::<PackFile>()
 }
 
+/// The directory with the labs of the pack in `file`.
+pub(crate) fn shelf(file: &Path) -> &Path {
+    let shelf = file.parent().and_then(Path::parent);
+    shelf.unwrap_or(Path::new(".."))
+}
+
 /// Loads the pack in `file`, and checks that its labs load too.
 ///
 /// # Errors
 /// The file can't be read, or has errors. All of them are returned.
 pub fn load(format: &Format, file: &Path) -> Result<Pack, LoadError> {
-    let text = standard::read(file).map_err(|source| LoadError::Missing {
+    let dir = file.parent().unwrap_or(file);
+    let text = standard::read(dir, file).map_err(|source| LoadError::Missing {
         path: file.to_owned(),
         source,
     })?;
@@ -156,20 +167,18 @@ pub fn load(format: &Format, file: &Path) -> Result<Pack, LoadError> {
     let (PackFile { mut pack, item }, source) = document.read(&schema(), &BTreeMap::new())?;
     let root = source.root();
     pack.file = file.to_owned();
+    pack.sha256 = standard::sha256(text.as_bytes());
     let stem = file.file_stem().unwrap_or_default().to_string_lossy();
-    if pack.id != stem {
+    if pack.id != *stem {
         let message = "the pack's id does not match the name of its file";
         root.child("pack")
             .error("id", "lab::id", message, &format!("expected `{stem}`"));
     }
-    let shelf = file
-        .parent()
-        .and_then(Path::parent)
-        .unwrap_or(Path::new(".."));
     let tables: Vec<Table<'_>> = root.children("item").collect();
     for (mut item, table) in item.into_iter().zip(&tables) {
         item.validate(table, &pack.items);
-        if let Some(lab) = find_lab(format, table, shelf, &item.lab) {
+        let is_first = pack.items.iter().all(|other| other.lab != item.lab);
+        if is_first && let Some(lab) = find_lab(format, table, shelf(file), &item.lab) {
             item.resolve(table, lab);
         }
         pack.items.push(item);
@@ -227,10 +236,17 @@ impl Item {
 }
 
 /// Loads the lab `name` from the directory `shelf`. Returns `None` after reporting an error.
-fn find_lab(format: &Format, table: &Table<'_>, shelf: &Path, name: &str) -> Option<Lab> {
-    match format.load(&shelf.join(name), 0, &BTreeMap::new()) {
+fn find_lab(format: &Format, table: &Table<'_>, shelf: &Path, name: &Name) -> Option<Lab> {
+    let dir = shelf.join(name);
+    if dir.is_symlink() && !standard::is_inside(shelf, &dir) {
+        let message = format!("the lab `{name}` is a link that leads out of its directory");
+        let label = format!("expected a directory in {}", shelf.display());
+        table.error("lab", "lab::unknown-lab", &message, &label);
+        return None;
+    }
+    match format.load(&dir, 0, &BTreeMap::new()) {
         Ok(lab) => return Some(lab),
-        Err(LoadError::Missing { .. }) => {
+        Err(LoadError::Missing { .. }) if !standard::is_file(&dir.join("lab.toml")) => {
             let names = lab_names(shelf);
             let names: Vec<&str> = names.iter().map(String::as_str).collect();
             let expected = format!("expected the name of a directory in {}", shelf.display());
@@ -255,4 +271,4 @@ fn lab_names(shelf: &Path) -> Vec<String> {
 }
 
 /// Explicitly set variables, by lab and name.
-pub type Given = BTreeMap<String, BTreeMap<String, String>>;
+pub type Given = BTreeMap<Name, BTreeMap<String, String>>;

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use crate::{
-    defaults,
+    Name, defaults,
     diagnostic::LoadError,
     fault::{Fault, FaultKind},
     model::{Check, Cluster, Lab, Setup, Task},
@@ -48,8 +48,9 @@ struct LabFile {
 #[derive(Deserialize, JsonSchema)]
 struct Head {
     /// The name of the lab's directory.
-    id: String,
+    id: Name,
     /// A one-line title for lists.
+    #[schemars(length(max = defaults::MAX_TITLE_CHARS))]
     title: String,
     /// Shown at the start.
     #[serde(default)]
@@ -58,7 +59,7 @@ struct Head {
     #[serde(default)]
     review: String,
     /// How long the lab should take a prepared student.
-    #[serde(default = "defaults::number::<15>")]
+    #[serde(default = "defaults::number::<{ defaults::LAB_MINUTES }>")]
     #[schemars(range(min = 1, max = 600))]
     minutes: u32,
     /// The CKA competencies that the lab covers, as `domain/topic`.
@@ -147,7 +148,7 @@ impl Format {
         given: &BTreeMap<String, String>,
     ) -> Result<Lab, LoadError> {
         let path = dir.join("lab.toml");
-        match standard::read_unix(&path) {
+        match standard::read(dir, &path) {
             Ok(text) => self.parse(dir, &text, seed, given),
             Err(source) => Err(LoadError::Missing { path, source }),
         }
@@ -177,6 +178,7 @@ impl Format {
         let mut lab = Lab {
             dir: dir.to_owned(),
             id: file.lab.id,
+            sha256: standard::sha256(text.as_bytes()),
             title: file.lab.title,
             intro: file.lab.intro,
             review: file.lab.review,
@@ -206,7 +208,7 @@ impl Format {
     /// Validates the lab, and fills in the defaults that depend on other tables.
     fn resolve(&self, lab: &mut Lab, root: &Table<'_>) {
         let directory = lab.dir.file_name().and_then(|name| name.to_str());
-        if let Some(directory) = directory.filter(|name| *name != lab.id) {
+        if let Some(directory) = directory.filter(|name| lab.id != *name) {
             let message = "the lab's id does not match the name of its directory";
             let label = format!("expected `{directory}`");
             root.child("lab").error("id", "lab::id", message, &label);

@@ -8,15 +8,13 @@
 //! ```
 
 use std::{
-    collections::BTreeMap,
-    fs::{self, OpenOptions},
-    io,
+    fs, io,
     path::{Path, PathBuf},
 };
 
 use serde::{Deserialize, Serialize};
 
-use crate::keep;
+use crate::{Name, keep};
 
 /// The best result of a lab or an exam.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -62,22 +60,24 @@ fn shelf(home: &Path, kind: Kind) -> PathBuf {
     home.join("progress").join(name)
 }
 
-fn file(home: &Path, kind: Kind, name: &str) -> PathBuf {
+fn file(home: &Path, kind: Kind, name: &Name) -> PathBuf {
     shelf(home, kind).join(format!("{name}.json"))
 }
 
 fn read(path: &Path) -> Option<Best> {
-    serde_json::from_slice(&fs::read(path).ok()?).ok()
+    let bytes = keep::read(path, keep::MAX_STATE_BYTES).ok()?;
+    let best: Best = serde_json::from_slice(&bytes).ok()?;
+    (u64::from(best.earned_hundredths) <= u64::from(best.points) * 100).then_some(best)
 }
 
 /// Saves a result if it improves on the stored one. Safe to call from several processes.
 ///
 /// # Errors
 /// The file can't be written. The stored result is unchanged.
-pub fn keep(home: &Path, kind: Kind, name: &str, result: Best) -> io::Result<()> {
+pub fn keep(home: &Path, kind: Kind, name: &Name, result: Best) -> io::Result<()> {
     let path = file(home, kind, name);
     fs::create_dir_all(shelf(home, kind))?;
-    let lock = OpenOptions::new()
+    let lock = keep::options()
         .create(true)
         .truncate(false)
         .write(true)
@@ -96,28 +96,28 @@ pub fn keep(home: &Path, kind: Kind, name: &str, result: Best) -> io::Result<()>
 }
 
 /// The best result of `name`; `None` if it was never graded.
-pub fn best(home: &Path, kind: Kind, name: &str) -> Option<Best> {
+pub fn best(home: &Path, kind: Kind, name: &Name) -> Option<Best> {
     read(&file(home, kind, name))
 }
 
-/// All best results by name, skipping unreadable files.
-pub fn all(home: &Path, kind: Kind) -> BTreeMap<String, Best> {
-    let entries = fs::read_dir(shelf(home, kind))
-        .into_iter()
-        .flatten()
-        .flatten();
-    entries
-        .filter_map(|entry| {
-            let path = entry.path();
-            let name = path.file_name()?.to_str()?.strip_suffix(".json")?;
-            Some((name.to_owned(), read(&path)?))
-        })
+/// The files of results that can't be read, which the next result will replace.
+pub fn damaged(home: &Path) -> Vec<PathBuf> {
+    let dirs = [Kind::Lab, Kind::Exam].map(|kind| fs::read_dir(shelf(home, kind)));
+    let paths = dirs.into_iter().flatten().flatten().flatten();
+    let is_result = |path: &PathBuf| path.extension().is_some_and(|ending| ending == "json");
+    paths
+        .map(|entry| entry.path())
+        .filter(|path| is_result(path) && read(path).is_none())
         .collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn name() -> Name {
+        "a".parse().unwrap()
+    }
 
     fn result(earned_hundredths: u32, points: u32, solved: bool) -> Best {
         Best {
@@ -142,43 +142,45 @@ mod tests {
             let home = tempfile::tempdir().unwrap();
             for (earned, points, solved) in results {
                 let result = result(earned, points, solved);
-                keep(home.path(), Kind::Lab, "a", result).unwrap();
+                keep(home.path(), Kind::Lab, &name(), result).unwrap();
             }
-            let best = best(home.path(), Kind::Lab, "a").unwrap();
+            let best = best(home.path(), Kind::Lab, &name()).unwrap();
             let found = (best.earned_hundredths, best.points, best.solved);
             assert_eq!(found, (earned, points, solved));
-            assert_eq!(all(home.path(), Kind::Lab).len(), 1);
-            assert!(all(home.path(), Kind::Exam).is_empty());
+            assert_eq!(super::best(home.path(), Kind::Exam, &name()), None);
         }
     }
 
     #[test]
     fn many_may_write_while_others_read() {
         let home = tempfile::tempdir().unwrap();
-        keep(home.path(), Kind::Lab, "a", result(0, 10, false)).unwrap();
+        keep(home.path(), Kind::Lab, &name(), result(0, 10, false)).unwrap();
         std::thread::scope(|scope| {
             for writer in 0..4 {
                 let home = home.path();
                 scope.spawn(move || {
                     for step in 0..10 {
                         let earned = step * 100 + writer;
-                        keep(home, Kind::Lab, "a", result(earned, 10, false)).unwrap();
-                        assert!(best(home, Kind::Lab, "a").unwrap().earned_hundredths >= earned);
+                        keep(home, Kind::Lab, &name(), result(earned, 10, false)).unwrap();
+                        assert!(
+                            best(home, Kind::Lab, &name()).unwrap().earned_hundredths >= earned
+                        );
                     }
                 });
             }
         });
-        let last = best(home.path(), Kind::Lab, "a").unwrap();
+        let last = best(home.path(), Kind::Lab, &name()).unwrap();
         assert_eq!(last.earned_hundredths, 903);
     }
 
     #[test]
     fn a_damaged_file_is_no_result_and_is_replaced() {
         let home = tempfile::tempdir().unwrap();
-        keep(home.path(), Kind::Exam, "a", result(7000, 100, true)).unwrap();
-        fs::write(file(home.path(), Kind::Exam, "a"), "{").unwrap();
-        assert_eq!(best(home.path(), Kind::Exam, "a"), None);
-        keep(home.path(), Kind::Exam, "a", result(100, 100, false)).unwrap();
-        assert_eq!(all(home.path(), Kind::Exam)["a"].earned_hundredths, 100);
+        keep(home.path(), Kind::Exam, &name(), result(7000, 100, true)).unwrap();
+        fs::write(file(home.path(), Kind::Exam, &name()), "{").unwrap();
+        assert_eq!(best(home.path(), Kind::Exam, &name()), None);
+        assert_eq!(damaged(home.path()).len(), 1);
+        keep(home.path(), Kind::Exam, &name(), result(100, 100, false)).unwrap();
+        assert!(damaged(home.path()).is_empty());
     }
 }

@@ -8,6 +8,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     ops::Range,
+    path::Path,
 };
 
 use serde::de::DeserializeOwned;
@@ -19,14 +20,15 @@ use toml::{
 
 use crate::{
     diagnostic::{Diagnostic, Diagnostics, LoadError, did_you_mean, list},
+    name::{self, Name},
     schema::{Shape, Type},
     syntax,
     table::Source,
+    template::Templates,
 };
 
-mod template;
-
-use template::Templates;
+/// The longest list. It bounds the work of validation, and sums such as a lab's points.
+const MAX_ITEMS: usize = 256;
 
 type Item<'a> = Spanned<DeValue<'a>>;
 
@@ -37,14 +39,19 @@ pub(crate) struct Document<'a> {
 }
 
 impl<'a> Document<'a> {
-    /// Parses `text`; `file` is its name in messages. Fails at the first syntax error.
+    /// Parses `text`; `file` is its name in messages. Fails at the first syntax error or control
+    /// character.
     pub fn parse(file: &str, text: &'a str) -> Result<Self, LoadError> {
         let mut diagnostics = Diagnostics::new(file, text);
         match DeTable::parse(text) {
-            Ok(root) => Ok(Self {
-                root: root.into_inner(),
-                diagnostics,
-            }),
+            Ok(root) => {
+                let root = root.into_inner();
+                if let Some((span, found)) = control_character_in(&root) {
+                    reject_control_character(&mut diagnostics, span, found);
+                    return Err(LoadError::Mistakes(diagnostics.into_sorted()));
+                }
+                Ok(Self { root, diagnostics })
+            }
             Err(error) => {
                 let span = error.span().unwrap_or(0..0);
                 let (message, label) = syntax::explain(text, &span, error.message());
@@ -67,7 +74,7 @@ impl<'a> Document<'a> {
         vars: &BTreeMap<String, String>,
     ) -> Result<(T, Source), LoadError> {
         let mut reader = Reader {
-            templates: Templates::new(vars),
+            templates: Templates::new(Path::new(self.diagnostics.file()), vars),
             diagnostics: self.diagnostics,
             spans: BTreeMap::new(),
             invalid: BTreeSet::new(),
@@ -128,13 +135,8 @@ impl Reader {
                 };
                 self.integer(Some(number), span, shape, path)
             }
-            (Type::String, DeValue::String(text)) => {
-                let rendered = self.render(text, span);
-                if rendered.is_none() {
-                    self.invalid.insert(path.to_owned());
-                }
-                Some(rendered.as_deref().unwrap_or(text).into())
-            }
+            (Type::String, DeValue::String(text)) if shape.is_name() => self.name(text, span),
+            (Type::String, DeValue::String(text)) => self.string(text, span, shape, path),
             (Type::Choice, DeValue::String(text)) => self.choice(text, span, shape, path),
             (Type::List, DeValue::String(_)) if shape.accepts_string() => {
                 Some(vec![self.value(item, shape.item(), path)?].into())
@@ -157,7 +159,45 @@ impl Reader {
     }
 
     fn render(&mut self, text: &str, span: Range<usize>) -> Option<String> {
-        self.templates.render(text, span, &mut self.diagnostics)
+        let text = self
+            .templates
+            .render(text, span.clone(), &mut self.diagnostics)?;
+        if let Some(found) = control_character(&text) {
+            reject_control_character(&mut self.diagnostics, span, found);
+            return None;
+        }
+        Some(text)
+    }
+
+    fn name(&mut self, text: &str, span: Range<usize>) -> Option<Value> {
+        if text.parse::<Name>().is_err() {
+            let message = format!("`{}` is not a valid name", text.escape_debug());
+            let label = format!("expected {}", name::EXPECTED);
+            self.error(name::RULE, span, &message, &label);
+            return None;
+        }
+        Some(text.into())
+    }
+
+    fn string(
+        &mut self,
+        text: &str,
+        span: Range<usize>,
+        shape: Shape<'_>,
+        path: &str,
+    ) -> Option<Value> {
+        let Some(text) = self.render(text, span.clone()) else {
+            self.invalid.insert(path.to_owned());
+            return Some(text.into());
+        };
+        let length = text.chars().count() as u64;
+        if let Some(max) = shape.max_chars().filter(|max| length > *max) {
+            let message = format!("{} is too long", key_name(path));
+            let label = format!("expected at most {max} characters");
+            self.error("lab::out-of-range", span, &message, &label);
+            return None;
+        }
+        Some(text.into())
     }
 
     /// `number` is `None` if it doesn't fit in 64 bits.
@@ -207,6 +247,12 @@ impl Reader {
         shape: Shape<'_>,
         path: &str,
     ) -> Option<Value> {
+        if let Some(excess) = items.get(MAX_ITEMS) {
+            let message = format!("{} has too many items", key_name(path));
+            let label = format!("expected at most {MAX_ITEMS}");
+            self.error("lab::out-of-range", excess.span(), &message, &label);
+            return None;
+        }
         let mut values = Vec::new();
         let mut has_errors = false;
         for item in items {
@@ -349,6 +395,37 @@ impl Reader {
         };
         self.error(code, item.span(), &message, &label);
     }
+}
+
+/// The first character of `text` that could control a terminal.
+pub(crate) fn control_character(text: &str) -> Option<char> {
+    text.chars()
+        .find(|one| one.is_control() && !matches!(one, '\n' | '\t'))
+}
+
+/// The first such character in any key or string of `table`, and where it is.
+fn control_character_in(table: &DeTable<'_>) -> Option<(Range<usize>, char)> {
+    fn in_item(item: &Item<'_>) -> Option<(Range<usize>, char)> {
+        match item.get_ref() {
+            DeValue::String(text) => Some((item.span(), control_character(text)?)),
+            DeValue::Array(items) => items.iter().find_map(in_item),
+            DeValue::Table(table) => control_character_in(table),
+            _ => None,
+        }
+    }
+    table.iter().find_map(|(key, item)| {
+        let in_key = control_character(key.get_ref()).map(|found| (key.span(), found));
+        in_key.or_else(|| in_item(item))
+    })
+}
+
+fn reject_control_character(diagnostics: &mut Diagnostics, span: Range<usize>, found: char) {
+    let message = format!(
+        "the control character U+{:04X} is not allowed",
+        found as u32
+    );
+    let label = "expected printable text, tabs and line breaks";
+    diagnostics.add("lab::control-character", span, message, label);
 }
 
 /// Converts TOML to JSON. Floats and dates, which no key accepts, become null.

@@ -16,7 +16,9 @@ This page is generated from the types that the files are read into. `kubedrill s
 introduction, see [Writing a lab](lab-format.md).
 
 Strings are templates, except in `[vars]` and `with`. A list of strings can be written as a single
-string. A list item whose template renders as an empty string is dropped.
+string. A list item whose template renders as an empty string is dropped. A name is not a template,
+and has 1 to 63 lower-case letters, digits and hyphens. A file can have 256 KiB, a list 256 items,
+and no text may contain control characters other than tabs and line breaks.
 ";
 
 /// The page as Markdown, with every table and key of labs, packs and `order.toml`.
@@ -107,7 +109,9 @@ fn type_name(shape: Shape<'_>) -> String {
             (_, i64::MAX) => "integer".into(),
             (min, max) => format!("{min} to {max}"),
         },
+        Type::String if shape.is_name() => "name".into(),
         Type::String | Type::Choice => "string".into(),
+        Type::List if shape.item().is_name() => "list of names".into(),
         Type::List if shape.is_table_list() => "list of tables".into(),
         Type::List if shape.accepts_string() => "list of strings".into(),
         Type::List => "list".into(),

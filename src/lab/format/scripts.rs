@@ -11,6 +11,7 @@ use serde_json::{Map, Value};
 
 use crate::{
     model::{Lab, Script, Wrong},
+    read::control_character,
     standard,
     table::Table,
 };
@@ -102,7 +103,12 @@ impl WrongTurn {
         for (Change { text, becomes }, table) in self.changes.iter().zip(table.children("changes"))
         {
             script.changed = true;
-            if !text.is_empty() && script.text.contains(text) {
+            let growth = script.text.matches(text).count() * becomes.len();
+            if (script.text.len() + growth) as u64 > standard::MAX_FILE_BYTES {
+                let message = format!("this change makes `{}` too long", script.file);
+                let label = format!("expected at most {} KiB", standard::MAX_FILE_BYTES >> 10);
+                table.error("becomes", "lab::change", &message, &label);
+            } else if !text.is_empty() && script.text.contains(text) {
                 script.text = script.text.replace(text, becomes);
             } else if !script.text.is_empty() {
                 let message = format!("the script `{}` does not contain `{text}`", script.file);
@@ -140,9 +146,14 @@ fn read(table: &Table<'_>, dir: &Path, file: &str) -> String {
         table.error("script", "lab::script", &message, label);
         return String::new();
     }
-    standard::read_unix(&dir.join(file)).unwrap_or_else(|error| {
-        let message = format!("could not read the script `{file}`");
-        table.error("script", "lab::script", &message, &error.to_string());
-        String::new()
-    })
+    let reason = match standard::read(dir, &dir.join(file)) {
+        Ok(text) => match control_character(&text) {
+            None => return text,
+            Some(found) => format!("it has the control character U+{:04X}", found as u32),
+        },
+        Err(error) => error.to_string(),
+    };
+    let message = format!("could not read the script `{file}`");
+    table.error("script", "lab::script", &message, &reason);
+    String::new()
 }

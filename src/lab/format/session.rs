@@ -2,17 +2,22 @@
 //!
 //! ```text
 //! <home>/sessions/<name>/
+//!   .kubedrill-session   marks the directory as created by kubedrill
 //!   session.json   a `Record`
 //!   lock           held by the kubedrill that runs the lab
 //!   fabric/        the nodes' trees; owned by the sandbox
 //!   lab/           bound into every node: the socket behind `check`, `task`, `hint`
 //!   grader/        certificates and facts that no node sees
 //! ```
+//!
+//! An exam is a session in `<home>/exams/sessions`, and has those of its labs in `sessions`.
+
+mod ownership;
 
 use std::{
     collections::BTreeMap,
     env,
-    fs::{self, OpenOptions, TryLockError},
+    fs::{self, TryLockError},
     io,
     os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
@@ -20,7 +25,10 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use crate::keep;
+use crate::{Name, keep};
+
+const LOCK: &str = "lock";
+const SESSIONS: &str = "sessions";
 
 /// Programs from the host that replace the built-in ones.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,7 +42,7 @@ pub struct Engine {
 pub struct Record {
     /// The lab's directory.
     pub lab_dir: PathBuf,
-    pub lab: String,
+    pub lab: Name,
     pub title: String,
     pub seed: u64,
     /// The variables that were set explicitly instead of drawn.
@@ -95,12 +103,19 @@ pub enum Error {
         source: serde_json::Error,
     },
     #[error("the lab `{0}` has not been started")]
-    Missing(String),
+    Missing(Name),
     #[error(
         "the lab `{0}` is already running; `kubedrill shell --lab {0}` opens a shell in it, \
          `kubedrill check {0}` grades it, `kubedrill stop {0}` removes it"
     )]
-    Busy(String),
+    Busy(Name),
+    #[error(
+        "{} was not created by kubedrill, or a link leads there from outside its home, so it is \
+         left alone: move it away, or set KUBEDRILL_HOME to another directory", .0.display()
+    )]
+    Foreign(PathBuf),
+    #[error(transparent)]
+    Sandbox(#[from] sandbox::Error),
     #[error("neither KUBEDRILL_HOME nor HOME is set; set one of them")]
     NoHome,
     #[error("could not resolve KUBEDRILL_HOME: {0}")]
@@ -120,9 +135,10 @@ fn io_error(what: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Error 
 /// A session's directory.
 #[derive(Debug, Clone)]
 pub struct Session {
-    pub name: String,
+    pub name: Name,
     dir: PathBuf,
-    images: PathBuf,
+    /// kubedrill's home directory, which contains `dir`.
+    home: PathBuf,
 }
 
 /// Held by the process that runs the session, and released when it exits.
@@ -155,46 +171,72 @@ pub fn home(is_root: bool) -> Result<PathBuf, Error> {
 }
 
 impl Session {
-    /// The session `name` below `home`, whether it exists or not.
-    pub fn at(home: &Path, name: &str) -> Self {
+    /// The session of the lab `name` below `home`, whether it exists or not.
+    pub fn at(home: &Path, name: &Name) -> Self {
+        Self::below(home, home, name)
+    }
+
+    /// Like [`Self::at`], for the exam `name`.
+    pub fn for_exam(home: &Path, name: &Name) -> Self {
+        Self::below(home, &home.join("exams"), name)
+    }
+
+    /// The session of the lab `name` in this exam.
+    pub fn lab(&self, name: &Name) -> Self {
+        Self::below(&self.home, &self.dir, name)
+    }
+
+    fn below(home: &Path, parent: &Path, name: &Name) -> Self {
         Self {
-            name: name.to_owned(),
-            dir: home.join("sessions").join(name),
-            images: home.join("images"),
+            name: name.clone(),
+            dir: parent.join(SESSIONS).join(name),
+            home: home.to_owned(),
         }
     }
 
-    /// Uses the image store of `other`, for sessions that are nested below the user's home.
-    #[must_use]
-    pub fn with_images_of(self, other: &Self) -> Self {
-        let images = other.images_dir();
-        Self { images, ..self }
-    }
-
-    /// All sessions below `home`, by name.
+    /// The sessions of all labs below `home` that aren't part of an exam, by name.
     ///
     /// # Errors
     /// The directory exists but can't be read.
     pub fn all(home: &Path) -> Result<Vec<Self>, Error> {
-        let dir = home.join("sessions");
+        Self::all_below(home, home)
+    }
+
+    /// Like [`Self::all`], for exams.
+    ///
+    /// # Errors
+    /// As for [`Self::all`].
+    pub fn all_exams(home: &Path) -> Result<Vec<Self>, Error> {
+        Self::all_below(home, &home.join("exams"))
+    }
+
+    /// The sessions of this exam's labs.
+    ///
+    /// # Errors
+    /// As for [`Self::all`].
+    pub fn labs(&self) -> Result<Vec<Self>, Error> {
+        Self::all_below(&self.home, &self.dir)
+    }
+
+    fn all_below(home: &Path, parent: &Path) -> Result<Vec<Self>, Error> {
+        let dir = parent.join(SESSIONS);
         let entries = match fs::read_dir(&dir) {
             Ok(entries) => entries,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
             Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
                 let home = home.to_owned();
                 return Err(Error::Closed { home });
             }
+            Err(_) if !dir.is_dir() => return Ok(Vec::new()),
             Err(error) => return Err(io_error("list", &dir)(error)),
         };
         let mut names = Vec::new();
         for entry in entries {
             let entry = entry.map_err(io_error("list", &dir))?;
-            if let Ok(name) = entry.file_name().into_string() {
-                names.push(name);
-            }
+            names.extend(Name::from_dir(&entry.path()));
         }
         names.sort();
-        Ok(names.iter().map(|name| Self::at(home, name)).collect())
+        let sessions = names.iter().map(|name| Self::below(home, parent, name));
+        Ok(sessions.filter(Self::is_ours).collect())
     }
 
     /// Creates the directories and the record of a new session.
@@ -202,7 +244,8 @@ impl Session {
     /// # Errors
     /// They can't be written.
     pub fn create(&self, record: &Record) -> Result<(), Error> {
-        for dir in [&self.dir, &self.lab_dir(), &self.grader_dir()] {
+        self.claim()?;
+        for dir in [&self.lab_dir(), &self.grader_dir()] {
             fs::create_dir_all(dir).map_err(not_made(dir))?;
         }
         let grader = self.grader_dir();
@@ -217,7 +260,7 @@ impl Session {
 
     /// The user's image store, which all sessions share.
     pub fn images_dir(&self) -> PathBuf {
-        self.images.clone()
+        self.home.join("images")
     }
 
     /// The nodes' file systems.
@@ -245,7 +288,7 @@ impl Session {
     }
 
     pub fn exists(&self) -> bool {
-        self.record_path().exists()
+        self.is_ours() && self.record_path().exists()
     }
 
     /// Loads the session's record.
@@ -253,8 +296,11 @@ impl Session {
     /// # Errors
     /// There is none, or its record is damaged.
     pub fn load(&self) -> Result<Record, Error> {
+        if !self.is_ours() {
+            return Err(Error::Missing(self.name.clone()));
+        }
         let path = self.record_path();
-        let text = match fs::read(&path) {
+        let text = match keep::read(&path, keep::MAX_STATE_BYTES) {
             Ok(text) => text,
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 return Err(Error::Missing(self.name.clone()));
@@ -277,16 +323,18 @@ impl Session {
         keep::replace(&path, &text).map_err(io_error("write", &path))
     }
 
-    /// Locks the session for this process.
+    /// Locks the session for this process, creating its directory if necessary.
     ///
     /// # Errors
-    /// [`Error::Busy`] if another process has it.
+    /// [`Error::Busy`] if another process has it, [`Error::Foreign`] if the directory is not ours.
     pub fn lock(&self) -> Result<Lock, Error> {
-        fs::create_dir_all(&self.dir).map_err(not_made(&self.dir))?;
-        let path = self.dir.join("lock");
-        let file = OpenOptions::new()
-            .create(true)
-            .truncate(false)
+        self.claim()?;
+        self.try_lock(keep::options().create(true).truncate(false))
+    }
+
+    fn try_lock(&self, options: &mut fs::OpenOptions) -> Result<Lock, Error> {
+        let path = self.dir.join(LOCK);
+        let file = options
             .write(true)
             .open(&path)
             .map_err(io_error("open", &path))?;
@@ -299,7 +347,20 @@ impl Session {
 
     /// Whether a process is running the session.
     pub fn is_running(&self) -> bool {
-        self.dir.exists() && matches!(self.lock(), Err(Error::Busy(_)))
+        self.is_ours() && matches!(self.try_lock(&mut keep::options()), Err(Error::Busy(_)))
+    }
+
+    /// Like [`Self::remove`], for a caller that doesn't hold the lock.
+    ///
+    /// # Errors
+    /// As for [`Self::remove`], or [`Error::Busy`].
+    pub fn lock_and_remove(&self) -> Result<(), Error> {
+        // A lock that can't be opened is damaged or already gone, and nobody holds it.
+        let lock = self.is_ours().then(|| self.try_lock(&mut keep::options()));
+        match lock {
+            Some(Err(busy @ Error::Busy(_))) => Err(busy),
+            _ => self.remove(),
+        }
     }
 }
 

@@ -7,6 +7,13 @@ use std::{
     sync::OnceLock,
 };
 
+use sha2::{Digest, Sha256};
+
+use crate::keep;
+
+/// The size limit for each file of a lab or a pack.
+pub const MAX_FILE_BYTES: u64 = 256 << 10;
+
 /// The virtual directory of the standard labs.
 pub const SHELF: &str = "standard-labs:";
 
@@ -29,24 +36,54 @@ pub fn holds(path: &Path) -> bool {
     path.starts_with(SHELF)
 }
 
-/// Reads a file.
-///
-/// # Errors
-/// There is no such file, or it can't be read.
-pub fn read(path: &Path) -> io::Result<String> {
-    match path.strip_prefix(SHELF) {
-        Ok(below) => all()
-            .iter()
-            .find(|(name, _)| Path::new(name) == below)
-            .map(|(_, text)| (*text).to_owned())
-            .ok_or_else(|| io::ErrorKind::NotFound.into()),
-        Err(_) => fs::read_to_string(path),
+/// Where `path` comes from, for reports: `built-in`, or the absolute path.
+pub fn source(path: &Path) -> String {
+    if holds(path) {
+        return "built-in".into();
+    }
+    let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
+    absolute.display().to_string()
+}
+
+/// Whether `path` exists and is in `dir` after resolving links.
+pub fn is_inside(dir: &Path, path: &Path) -> bool {
+    // Joining turns an empty path into the current directory.
+    match (
+        fs::canonicalize(Path::new(".").join(dir)),
+        fs::canonicalize(path),
+    ) {
+        _ if holds(dir) => path.starts_with(dir),
+        (Ok(dir), Ok(path)) => path.starts_with(dir),
+        _ => false,
     }
 }
 
-/// Like [`read`], but converts Windows line endings, which bash would treat as part of a word.
-pub(crate) fn read_unix(path: &Path) -> io::Result<String> {
-    Ok(read(path)?.replace("\r\n", "\n"))
+/// Reads the file `path`, which belongs to the directory `dir`. Converts Windows line endings,
+/// which bash would treat as part of a word.
+///
+/// # Errors
+/// It is missing, unreadable, not UTF-8, not a regular file, larger than [`MAX_FILE_BYTES`], or a
+/// link that leads out of `dir`.
+pub fn read(dir: &Path, path: &Path) -> io::Result<String> {
+    if let Ok(below) = path.strip_prefix(SHELF) {
+        let found = all().iter().find(|(name, _)| Path::new(name) == below);
+        let (_, text) = found.ok_or(io::ErrorKind::NotFound)?;
+        return Ok(text.replace("\r\n", "\n"));
+    }
+    let invalid = |why: &str| io::Error::new(io::ErrorKind::InvalidData, why);
+    let resolved = fs::canonicalize(path)?;
+    if !is_inside(dir, &resolved) {
+        return Err(invalid("it is a link that leads out of its directory"));
+    }
+    let text = String::from_utf8(keep::read(&resolved, MAX_FILE_BYTES)?);
+    Ok(text
+        .map_err(|_| invalid("it is not UTF-8"))?
+        .replace("\r\n", "\n"))
+}
+
+/// The SHA-256 of `bytes` in hexadecimal, as `sha256sum` prints it.
+pub fn sha256(bytes: &[u8]) -> String {
+    format!("{:x}", Sha256::digest(bytes))
 }
 
 /// Whether `path` is a file.
@@ -103,8 +140,8 @@ mod tests {
                 .map(|entry| entry.file_name().unwrap().to_string_lossy().into_owned())
                 .collect()
         };
-        assert_eq!(read(&path("a/lab.toml")).unwrap(), "of a");
-        let missing = read(&path("a/none")).expect_err("no such file");
+        assert_eq!(read(&path("a"), &path("a/lab.toml")).unwrap(), "of a");
+        let missing = read(&path("a"), &path("a/none")).expect_err("no such file");
         assert_eq!(missing.kind(), io::ErrorKind::NotFound);
         assert_eq!(names(""), ["a", "order.toml"]);
         assert_eq!(names("a/"), ["lab.toml", "solutions"]);

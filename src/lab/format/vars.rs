@@ -71,6 +71,15 @@ pub fn validate(
     const EXPECTED: &str =
         "expected a string, { pick = [\"…\", …] }, { number = [from, to] } or { word = length }";
     for (name, definition) in definitions {
+        // Scripts find the variables in their environment.
+        let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'_';
+        if !name.starts_with(|first: char| !first.is_ascii_digit()) || !name.bytes().all(is_allowed)
+        {
+            let message = format!("`{name}` is not a valid name for a variable");
+            let label = "expected letters, digits and `_`, not starting with a digit";
+            root.child("vars")
+                .error(name, "lab::variable", &message, label);
+        }
         if Domain::of(definition).is_none() {
             let message = format!("invalid definition of the variable `{name}`");
             root.child("vars")

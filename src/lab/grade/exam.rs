@@ -14,7 +14,7 @@ use sandbox::Fabric;
 use crate::{
     assignment::{Answer, Assignment, Certificates, Facts},
     probes, run,
-    verdict::{CheckReport, Outcome, Report, TaskReport},
+    verdict::{CheckReport, Outcome, Provenance, Report, TaskReport},
 };
 
 /// The argument that makes kubedrill run as the grader process.
@@ -114,6 +114,16 @@ fn check_report(check: &Check, mut outcome: Outcome) -> CheckReport {
 /// The report for a run whose nodes were stopped because it exceeded a limit.
 pub fn lost(lab: &Lab, limit: &str) -> Report {
     let outcome = Outcome::failed("the nodes", limit, "a run within its limits");
+    all_failed(lab, &outcome, format!("{limit}; the nodes were stopped"))
+}
+
+/// The report for a submission that was not run because of what kind of file it is.
+pub fn rejected(lab: &Lab, reason: &str) -> Report {
+    let outcome = Outcome::failed("the submission", reason, "a script in a regular file");
+    all_failed(lab, &outcome, format!("it was not run: {reason}"))
+}
+
+fn all_failed(lab: &Lab, outcome: &Outcome, remark: String) -> Report {
     let tasks = lab
         .tasks
         .iter()
@@ -127,16 +137,17 @@ pub fn lost(lab: &Lab, limit: &str) -> Report {
         })
         .collect();
     Report {
-        remark: format!("{limit}; the nodes were stopped"),
+        remark,
         ..report(lab, tasks)
     }
 }
 
 fn report(lab: &Lab, tasks: Vec<TaskReport>) -> Report {
     Report {
-        lab: lab.id.clone(),
+        lab: lab.id.to_string(),
         title: lab.title.clone(),
         seed: lab.seed,
+        provenance: Provenance::new(&lab.dir, &lab.sha256),
         points: lab.points(),
         earned_hundredths: tasks.iter().map(|task| task.earned_hundredths).sum(),
         tasks,

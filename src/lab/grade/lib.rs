@@ -26,9 +26,9 @@ mod run;
 pub mod verdict;
 
 pub use assignment::{Assignment, Facts};
-pub use exam::{GradeError, grade, lost, record_facts};
+pub use exam::{GradeError, grade, lost, record_facts, rejected};
 pub use format::{FORMAT, load, load_pack, load_with};
 pub use inside::inside;
 pub use paper::Paper;
 pub use probes::command::script_of;
-pub use verdict::{Outcome, Report, TaskReport};
+pub use verdict::{Outcome, Provenance, Report, TaskReport};

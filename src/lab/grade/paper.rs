@@ -1,19 +1,21 @@
 //! Grades an exam: each lab earns its weight in proportion to the points scored in it.
 
-use lab_format::Pack;
+use lab_format::{Name, Pack};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::verdict::Report;
+use crate::verdict::{Provenance, Report};
 
 /// The grade of an exam.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Paper {
     /// The pack's id.
-    pub pack: String,
+    pub pack: Name,
     pub title: String,
     /// The seed that the labs' variables were drawn from.
     pub seed: u64,
+    #[serde(default)]
+    pub provenance: Provenance,
     /// The time limit.
     pub minutes: u32,
     pub used_seconds: u64,
@@ -30,7 +32,7 @@ pub struct Paper {
 /// The result of one lab in an exam.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct ItemReport {
-    pub lab: String,
+    pub lab: Name,
     pub title: String,
     pub competency: String,
     /// Its percentage of the exam.
@@ -81,6 +83,7 @@ impl Paper {
             pack: pack.id.clone(),
             title: pack.title.clone(),
             seed,
+            provenance: Provenance::new(&pack.file, &pack.sha256),
             minutes: pack.minutes,
             used_seconds,
             pass_percent: pack.pass,
@@ -105,8 +108,9 @@ fn share(weight: u32, report: &Report) -> u32 {
     if report.points == 0 {
         return 0;
     }
-    // Both are in hundredths, so the quotient is.
-    weight * report.earned_hundredths / report.points
+    // Both are in hundredths, so the quotient is. A saved report may claim any number.
+    let share = u64::from(weight) * u64::from(report.earned_hundredths) / u64::from(report.points);
+    u32::try_from(share).unwrap_or(u32::MAX).min(weight * 100)
 }
 
 fn competencies(items: &[ItemReport]) -> Vec<CompetencyReport> {
@@ -141,7 +145,7 @@ mod tests {
 
     fn item(lab: &str, weight: u32, competency: &str) -> Item {
         Item {
-            lab: lab.into(),
+            lab: lab.parse().unwrap(),
             dir: PathBuf::new(),
             title: String::new(),
             tasks: Vec::new(),
@@ -155,6 +159,7 @@ mod tests {
             lab: String::new(),
             title: String::new(),
             seed: 0,
+            provenance: Provenance::default(),
             points,
             earned_hundredths,
             tasks: Vec::new(),
@@ -165,7 +170,8 @@ mod tests {
     fn paper(reports: Vec<Option<Report>>) -> Paper {
         let pack = Pack {
             file: PathBuf::new(),
-            id: "x".into(),
+            id: "x".parse().unwrap(),
+            sha256: String::new(),
             title: String::new(),
             intro: String::new(),
             minutes: 60,

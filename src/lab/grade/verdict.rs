@@ -1,5 +1,8 @@
 //! The outcomes of checks, and the resulting grades of tasks and labs.
 
+use std::{fmt, path::Path};
+
+use lab_format::standard;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -131,12 +134,42 @@ impl TaskReport {
     }
 }
 
+/// The lab or exam pack that a grade was computed from, and the program that computed it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Provenance {
+    /// `built-in`, or the absolute path of the lab's directory or the pack's file.
+    pub source: String,
+    /// The SHA-256 of `lab.toml` or of the pack's file, in hexadecimal.
+    pub sha256: String,
+    pub kubedrill_version: String,
+}
+
+impl Provenance {
+    /// For a grade that this program computes from the lab or pack at `path`.
+    pub fn new(path: &Path, sha256: &str) -> Self {
+        Self {
+            source: visible(standard::source(path)),
+            sha256: sha256.to_owned(),
+            kubedrill_version: env!("CARGO_PKG_VERSION").to_owned(),
+        }
+    }
+}
+
+impl fmt::Display for Provenance {
+    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (source, sha256, version) = (&self.source, &self.sha256, &self.kubedrill_version);
+        write!(to, "{source}, sha256 {sha256:.12}, kubedrill {version}")
+    }
+}
+
 /// The grade of a lab.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Report {
     pub lab: String,
     pub title: String,
     pub seed: u64,
+    #[serde(default)]
+    pub provenance: Provenance,
     pub points: u32,
     pub earned_hundredths: u32,
     pub tasks: Vec<TaskReport>,
@@ -146,6 +179,11 @@ pub struct Report {
 }
 
 impl Report {
+    /// What was graded, on one line.
+    pub fn origin(&self) -> String {
+        format!("Lab {}, seed {} ({})", self.lab, self.seed, self.provenance)
+    }
+
     /// Whether both reports are the same, apart from the details of passed checks.
     pub fn says_as_much(&self, other: &Self) -> bool {
         self.earned_hundredths == other.earned_hundredths
@@ -226,6 +264,7 @@ mod tests {
             lab: "lab".into(),
             title: "Lab".into(),
             seed: 1,
+            provenance: Provenance::default(),
             points: 3,
             earned_hundredths: 0,
             tasks: vec![TaskReport::new("task", 3, 0, outcomes.map(check).into())],

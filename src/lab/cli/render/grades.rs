@@ -250,7 +250,13 @@ pub fn report(report: &Report, lab: Option<&Lab>, page: Page) -> String {
         let asked = lab.and_then(|lab| lab.tasks.iter().find(|one| one.id == task.id));
         text += &task_report(task, asked, page);
     }
-    let _ = writeln!(text, "\n{}", score(report, page));
+    let origin = page.hang("", "", &format!("{}.", report.origin()));
+    let _ = writeln!(
+        text,
+        "\n{}\n{}",
+        page.paint.dim(&origin),
+        score(report, page)
+    );
     if !report.remark.is_empty() {
         let _ = writeln!(text, "Note: {}.", report.remark);
     }

@@ -24,6 +24,10 @@ pub fn paper(paper: &Paper, page: Page) -> String {
         let _ = writeln!(competencies, "  {:>3} %  {}", one.percent(), one.competency);
     }
     let mut end = result(paper, page);
+    if page.rows.is_none() {
+        let (pack, seed, provenance) = (&paper.pack, paper.seed, &paper.provenance);
+        let _ = write!(end, "\nExam {pack}, seed {seed} ({provenance}).");
+    }
     // Prefer a lab that was started, because it has findings to show.
     let weak = || paper.items.iter().filter(|item| is_weak(item));
     let begun = weak().find(|item| item.report.is_some());
@@ -57,7 +61,7 @@ pub fn paper(paper: &Paper, page: Page) -> String {
 }
 
 fn is_weak(item: &ItemReport) -> bool {
-    item.earned_hundredths < item.weight * 100
+    item.earned_hundredths < item.weight.saturating_mul(100)
 }
 
 /// One line per lab, with the tasks that were lost.

@@ -13,7 +13,7 @@ use crate::{
     args::Bench,
     error::{Error, status},
     find,
-    stage::{self, Stage},
+    stage::Stage,
 };
 
 pub fn run(args: &Bench) -> Result<u8, Error> {
@@ -22,7 +22,7 @@ pub fn run(args: &Bench) -> Result<u8, Error> {
     let mut whole = Vec::new();
     let mut check = Vec::new();
     for _ in 0..args.runs.max(1) {
-        let home = scenario::temporary_home()?;
+        let home = scenario::TemporaryHome::new()?;
         measure(&dir, home.path(), &mut ready, &mut whole, &mut check)?;
     }
     println!(
@@ -44,18 +44,16 @@ fn measure(
     whole: &mut Vec<Duration>,
     check: &mut Vec<Duration>,
 ) -> Result<(), Error> {
-    let session = Session::at(home, "bench");
+    let session = Session::at(home, &"bench".parse()?);
     let begun = Instant::now();
     let lab = grade::load(dir, 1)?;
-    let stage = Stage::prepare(lab, session.clone(), Engine::default())?;
+    let stage = Stage::prepare(lab, session, Engine::default())?;
     whole.push(begun.elapsed());
     ready.push(stage.ready_after);
     let begun = Instant::now();
     stage.check(&|_| ())?;
     check.push(begun.elapsed());
-    stage.fabric.stop()?;
-    drop(stage);
-    stage::clear(&session)
+    Ok(stage.fabric.stop()?)
 }
 
 /// Times one run of `verify` in a child process.

@@ -12,7 +12,7 @@ use std::{
 
 use grade::{Paper, Report};
 use lab_format::{
-    Pack,
+    Name, Pack,
     pack::Item,
     progress::{Best, Kind},
     session::{Session, random_seed},
@@ -31,6 +31,7 @@ use crate::{
     page::Page,
     question,
     render::{self, Asked},
+    script_output::ScriptOutput,
     serve::Wishes,
     sitting::{self, Sitting},
     stage::{self, Stage},
@@ -73,7 +74,7 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
     let pack = grade::load_pack(&find::pack(&args.pack)?)?;
     let home = Home::of_sessions()?;
     home.fits()?;
-    let room = sitting::room(&home.path, &pack.id);
+    let room = Session::for_exam(&home.path, &pack.id);
     let interactive = io::stdin().is_terminal();
     if room.is_running() {
         let message = format!(
@@ -89,7 +90,7 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
         None => {
             let given = given(args, &pack)?;
             let needs = needs(&pack)?;
-            sitting::clear(&room)?;
+            room.clear()?;
             needs.into_iter().try_for_each(|one| home.has_room(one))?;
             let seed = match args.seed {
                 Some(seed) => seed,
@@ -145,7 +146,7 @@ fn earlier(
         )));
     }
     let goes_on = args.resume || wants_to_go_on(&pack.id, &sitting)?;
-    let known = |lab: &String| pack.items.iter().any(|item| item.lab == *lab);
+    let known = |lab: &Name| pack.items.iter().any(|item| item.lab == *lab);
     if goes_on && !sitting.queue.iter().all(known) {
         let message = format!(
             "the exam `{}` has changed since you started it; use --again",
@@ -164,10 +165,10 @@ fn wants_to_go_on(id: &str, sitting: &Sitting) -> Result<bool, Error> {
 fn given(args: &Exam, pack: &Pack) -> Result<lab_format::pack::Given, Error> {
     let mut given: lab_format::pack::Given = BTreeMap::new();
     for (name, value) in &args.given {
-        let place = name.split_once('.');
-        let Some((lab, name)) =
-            place.filter(|(lab, _)| pack.items.iter().any(|item| item.lab == *lab))
-        else {
+        let place = name.split_once('.').and_then(|(lab, name)| {
+            Some((&pack.items.iter().find(|item| item.lab == lab)?.lab, name))
+        });
+        let Some((lab, name)) = place else {
             let message =
                 format!("--set {name}: expected LAB.NAME=VALUE, where LAB is in the exam");
             return Err(Error::Usage(message));
@@ -304,9 +305,9 @@ impl Hall {
     }
 
     /// Starts a lab, or resumes it if it was started before.
-    fn stage(&self, lab: &str) -> Result<Stage, Error> {
+    fn stage(&self, lab: &Name) -> Result<Stage, Error> {
         let item = self.item(lab)?;
-        let session = sitting::lab_session(&self.room, lab);
+        let session = self.room.lab(lab);
         if session.load().is_ok_and(|record| record.ready) {
             return Stage::resume(session);
         }
@@ -317,11 +318,11 @@ impl Hall {
     }
 
     /// Runs one lab until the student leaves it, then grades it.
-    fn work_on(&mut self, lab: &str) -> Result<(Left, Report), Error> {
+    fn work_on(&mut self, lab: &Name) -> Result<(Left, Report), Error> {
         let stage = self.stage(lab)?;
         self.sitting.open = Some(lab.to_owned());
         self.sitting.save(&self.room)?;
-        let here = self.pack.items.iter().position(|item| item.lab == lab);
+        let here = self.pack.items.iter().position(|item| item.lab == *lab);
         // If the deadline overflows, treat the time as used up.
         let now = Instant::now();
         let ends = now.checked_add(self.time_left()).unwrap_or(now);
@@ -368,6 +369,11 @@ impl Hall {
 
     fn shell(&self, stage: &Stage) -> Result<Child, Error> {
         let node = stage.lab.home_node();
+        let failed = |source| Error::Io {
+            what: "open a shell on",
+            path: node.into(),
+            source,
+        };
         let mut command = if self.interactive {
             stage.fabric.shell(node)?
         } else {
@@ -377,22 +383,16 @@ impl Hall {
             };
             let mut command = stage.fabric.command(node, &exec)?;
             command.stdin(input::for_shell(self.script.as_ref()));
-            if self.format == Format::Json {
-                // Standard output is for the grade.
-                command.stdout(io::stderr());
-            }
+            // With JSON, standard output is for the grade.
+            ScriptOutput::connect(&mut command, self.format == Format::Json).map_err(failed)?;
             command
         };
-        command.spawn().map_err(|source| Error::Io {
-            what: "open a shell on",
-            path: node.into(),
-            source,
-        })
+        command.spawn().map_err(failed)
     }
 
     /// Whether a lab was started and its latest state hasn't been graded.
-    fn is_ungraded(&self, lab: &String) -> bool {
-        let session = sitting::lab_session(&self.room, lab);
+    fn is_ungraded(&self, lab: &Name) -> bool {
+        let session = self.room.lab(lab);
         self.sitting.open.as_ref() == Some(lab)
             || !self.sitting.reports.contains_key(lab)
                 && session.load().is_ok_and(|record| record.ready)
@@ -401,7 +401,7 @@ impl Hall {
     /// Grades the labs that an interruption or a failure left ungraded.
     fn grade_what_is_open(&mut self) -> Result<(), Error> {
         let labs = self.pack.items.iter().map(|item| item.lab.clone());
-        let mut labs: Vec<String> = labs.filter(|lab| self.is_ungraded(lab)).collect();
+        let mut labs: Vec<Name> = labs.filter(|lab| self.is_ungraded(lab)).collect();
         while let Some(lab) = labs.pop() {
             match self.stage(&lab).and_then(|stage| graded(&stage)) {
                 Ok(report) => drop(self.sitting.reports.insert(lab, report)),
@@ -454,7 +454,7 @@ impl Hall {
         if let Err(error) = stage::keep_best(Kind::Exam, &self.pack.id, best) {
             eprintln!("kubedrill: {error}");
         }
-        sitting::remove(&self.room)?;
+        self.room.remove()?;
         Ok(if paper.passed {
             status::DONE
         } else if paper.unknown() {
@@ -487,14 +487,18 @@ fn print_paper(paper: &Paper, format: Format, page: Page) -> Result<(), Error> {
 /// Shows the report of a finished exam, or only of `lab` if that isn't empty. The pack need not
 /// exist any more.
 fn show_report(args: &Exam, lab: &str) -> Result<u8, Error> {
-    let name = Path::new(&args.pack).file_stem().unwrap_or_default();
-    let mut paper = sitting::kept_report(&stage::home()?, &name.to_string_lossy())?;
+    let name = Name::from_file_stem(Path::new(&args.pack))?;
+    let mut paper = sitting::kept_report(&stage::home()?, &name)?;
     let page = Page::for_stdout();
     if lab.is_empty() {
         print_paper(&paper, args.format, page)?;
         return Ok(status::DONE);
     }
-    let names: Vec<String> = paper.items.iter().map(|item| item.lab.clone()).collect();
+    let names: Vec<String> = paper
+        .items
+        .iter()
+        .map(|item| item.lab.to_string())
+        .collect();
     paper.items.retain(|item| item.lab == lab);
     match (paper.items.first(), args.format) {
         (None, _) => Err(Error::Usage(format!(

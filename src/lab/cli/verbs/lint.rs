@@ -6,6 +6,7 @@ use std::{
     process::{Command, Stdio},
 };
 
+use grade::verdict::visible;
 use lab_format::{Lab, LoadError, Order, diagnostic::Diagnostic, model::Script};
 use serde::Serialize;
 use serde_json::json;
@@ -113,13 +114,14 @@ fn lint(dir: &Path, findings: &mut Vec<Finding>) -> Result<(), Error> {
     for seed in 0..SEEDS {
         match grade::load(dir, seed) {
             Ok(lab) if seed == 0 => {
-                let text = lab_format::standard::read(&dir.join("lab.toml")).map_err(|source| {
-                    Error::Io {
-                        what: "read",
-                        path: dir.join("lab.toml"),
-                        source,
-                    }
-                })?;
+                let text =
+                    lab_format::standard::read(dir, &dir.join("lab.toml")).map_err(|source| {
+                        Error::Io {
+                            what: "read",
+                            path: dir.join("lab.toml"),
+                            source,
+                        }
+                    })?;
                 let mut found = Found {
                     file: file.clone(),
                     text,
@@ -305,7 +307,7 @@ fn check_script(lab: &Lab, script: &Script, found: &mut Found) -> Result<(), Err
         path: "bash".into(),
         source,
     };
-    let text = lab_format::standard::read(&path).map_err(trouble)?;
+    let text = lab_format::standard::read(&lab.dir, &path).map_err(trouble)?;
     let mut bash = Command::new("bash")
         .arg("-n")
         .stdin(Stdio::piped())
@@ -344,7 +346,10 @@ fn for_people(findings: &[Finding], labs: usize) -> String {
         let level = found.level.word();
         text += &format!(
             "{}:{}: {level}: {} [{}]\n",
-            found.file, found.line, found.message, found.rule
+            visible(&found.file),
+            found.line,
+            found.message,
+            found.rule
         );
     }
     let noun = |count: usize, noun: &str| match count {

@@ -1,10 +1,10 @@
 //! `list`: shows all labs and exams with their state and best result.
 
-use std::path::Path;
+use std::{ffi::OsStr, path::Path};
 
-use grade::verdict::points;
+use grade::verdict::{points, visible};
 use lab_format::{
-    Order,
+    Name, Order, Summary,
     progress::{self, Best, Kind},
     session::{Grade, Session},
 };
@@ -15,7 +15,7 @@ use crate::{
     error::{Error, status},
     find,
     page::Page,
-    sitting::{self, Sitting},
+    sitting::Sitting,
     stage,
 };
 
@@ -81,7 +81,7 @@ fn table(rows: &[Row], order: &Order, page: Page) -> String {
         let found: Vec<usize> = group
             .labs
             .iter()
-            .filter_map(|lab| left.iter().position(|row| row.lab == *lab))
+            .filter_map(|lab| left.iter().position(|row| *lab == *row.lab))
             .collect();
         if !found.is_empty() {
             let heading = page.paint.bold(&capital(&group.about));
@@ -142,42 +142,50 @@ impl Row {
     }
 }
 
-/// Whether the lab in `dir` requires users other than root; false if it is invalid.
-fn needs_users(dir: &Path) -> bool {
-    grade::load(dir, 0).is_ok_and(|lab| lab.cluster.users)
+impl Row {
+    /// The row of a lab or an exam that was never started. `summary` is `None` if it is unreadable.
+    fn new(kind: &'static str, name: &OsStr, summary: Option<&Summary>) -> Self {
+        let unreadable = match kind {
+            LAB => "(errors in lab.toml)",
+            _ => "(errors in the pack)",
+        };
+        Self {
+            kind,
+            lab: visible(name.to_string_lossy()),
+            title: summary.map_or(unreadable.into(), |one| one.title.clone()),
+            minutes: summary.map(|one| one.minutes),
+            points: summary.filter(|_| kind == LAB).map(|one| one.points),
+            state: "",
+            has_users: true,
+            started_at: None,
+            seed: None,
+            grade: None,
+            best: None,
+        }
+    }
 }
 
-/// One row per exam pack.
-fn exams(maps_users: bool) -> Result<Vec<Row>, Error> {
-    let home = stage::home()?;
-    let mut rows = Vec::new();
-    for file in find::all_packs() {
-        let name = file.file_stem().unwrap_or_default().to_string_lossy();
-        let loaded = grade::load_pack(&file).ok();
-        let room = sitting::room(&home, &name);
-        let sitting = Sitting::load(&room).ok().flatten();
-        rows.push(Row {
-            kind: EXAM,
-            title: loaded
-                .as_ref()
-                .map_or("(errors in the pack)".into(), |pack| pack.title.clone()),
-            minutes: loaded.as_ref().map(|pack| pack.minutes),
-            points: None,
-            state: match &sitting {
-                _ if room.is_running() => "running",
-                Some(_) => "interrupted",
-                None => "",
-            },
-            has_users: maps_users
-                || loaded.is_none_or(|pack| !pack.items.iter().any(|item| needs_users(&item.dir))),
-            started_at: sitting.as_ref().map(|sitting| sitting.started_at.clone()),
-            seed: sitting.map(|sitting| sitting.seed),
-            grade: None,
-            best: progress::best(&home, Kind::Exam, &name),
-            lab: name.into_owned(),
-        });
-    }
-    Ok(rows)
+/// The row of the exam pack in `file`.
+fn exam(home: &Path, file: &Path, maps_users: bool) -> Row {
+    let summary = Summary::for_pack(file);
+    let mut row = Row::new(EXAM, file.file_stem().unwrap_or_default(), summary.as_ref());
+    let mut labs = summary.iter().flat_map(|pack| &pack.labs);
+    row.has_users =
+        maps_users || !labs.any(|dir| Summary::for_lab(dir).is_some_and(|lab| lab.users));
+    let Ok(name) = Name::from_file_stem(file) else {
+        return row;
+    };
+    let room = Session::for_exam(home, &name);
+    let sitting = Sitting::load(&room).ok().flatten();
+    row.state = match &sitting {
+        _ if room.is_running() => "running",
+        Some(_) => "interrupted",
+        None => "",
+    };
+    row.seed = sitting.as_ref().map(|sitting| sitting.seed);
+    row.started_at = sitting.map(|sitting| sitting.started_at);
+    row.best = progress::best(home, Kind::Exam, &name);
+    row
 }
 
 /// One row per lab and exam, including sessions of labs outside the search path.
@@ -189,64 +197,40 @@ pub fn rows() -> Result<Vec<Row>, Error> {
     let maps_users = sandbox::maps_users();
     for dir in find::all() {
         // Invalid labs are listed too; `start` shows their errors.
-        let name = dir
-            .file_name()
-            .unwrap_or_default()
-            .to_string_lossy()
-            .into_owned();
-        let loaded = grade::load(&dir, 0).ok();
-        rows.push(Row {
-            kind: LAB,
-            title: loaded
-                .as_ref()
-                .map_or("(errors in lab.toml)".into(), |l| l.title.clone()),
-            minutes: loaded.as_ref().map(|lab| lab.minutes),
-            points: loaded.as_ref().map(lab_format::Lab::points),
-            has_users: maps_users || loaded.is_none_or(|lab| !lab.cluster.users),
-            lab: name,
-            state: "",
-            started_at: None,
-            seed: None,
-            grade: None,
-            best: None,
-        });
+        let summary = Summary::for_lab(&dir);
+        let row = Row::new(LAB, dir.file_name().unwrap_or_default(), summary.as_ref());
+        let has_users = maps_users || summary.is_none_or(|lab| !lab.users);
+        rows.push(Row { has_users, ..row });
     }
     let home = stage::home()?;
     for session in Session::all(&home)? {
-        let running = session.is_running();
         let record = session.load().ok();
-        let at = rows
-            .iter()
-            .position(|row| row.lab == session.name)
-            .unwrap_or_else(|| {
-                rows.push(Row {
-                    kind: LAB,
-                    lab: session.name.clone(),
-                    title: record
-                        .as_ref()
-                        .map_or("(damaged)".into(), |record| record.title.clone()),
-                    minutes: None,
-                    points: None,
-                    state: "",
-                    has_users: true,
-                    started_at: None,
-                    seed: None,
-                    grade: None,
-                    best: None,
-                });
-                rows.len() - 1
-            });
+        let known = rows.iter().position(|row| session.name == *row.lab);
+        let at = known.unwrap_or_else(|| {
+            let title = record.as_ref().map_or("(damaged)", |record| &record.title);
+            let row = Row::new(LAB, OsStr::new(session.name.as_str()), None);
+            let title = visible(title);
+            rows.push(Row { title, ..row });
+            rows.len() - 1
+        });
         let row = &mut rows[at];
-        row.state = if running { "running" } else { "interrupted" };
+        row.state = match session.is_running() {
+            true => "running",
+            false => "interrupted",
+        };
         row.started_at = record.as_ref().map(|record| record.started_at.clone());
         row.seed = record.as_ref().map(|record| record.seed);
         row.grade = record.and_then(|record| record.grade);
     }
-    let best = progress::all(&home, Kind::Lab);
     for row in &mut rows {
-        row.best = best.get(&row.lab).cloned();
+        let name = row.lab.parse().ok();
+        row.best = name.and_then(|name| progress::best(&home, Kind::Lab, &name));
     }
-    rows.extend(exams(maps_users)?);
+    for path in progress::damaged(&home) {
+        eprintln!("kubedrill: ignoring the damaged result {}", path.display());
+    }
+    let packs = find::all_packs();
+    rows.extend(packs.iter().map(|file| exam(&home, file, maps_users)));
     Ok(rows)
 }
 
@@ -297,7 +281,7 @@ mod tests {
         ];
         let group = |about: &str, labs: &[&str]| Group {
             about: about.into(),
-            labs: labs.iter().map(|&lab| lab.into()).collect(),
+            labs: labs.iter().map(|lab| lab.parse().unwrap()).collect(),
         };
         let order = Order {
             groups: vec![

@@ -23,9 +23,9 @@ mod which;
 
 use std::path::Path;
 
-use lab_format::session::Session;
+use lab_format::{Name, session::Session};
 
-use crate::{args::Verb, error::Error, stage};
+use crate::{args::Verb, error::Error, find, stage};
 
 pub use standing::run as standing;
 
@@ -56,10 +56,14 @@ pub fn run(verb: Verb) -> Result<u8, Error> {
     }
 }
 
-/// The session for a lab's name or path. It need not exist.
-fn named(home: &Path, name: &str) -> Session {
-    let trimmed = name.trim_end_matches('/');
-    Session::at(home, trimmed.rsplit('/').next().unwrap_or(trimmed))
+/// The session for a lab's name or directory. It need not exist.
+fn named(home: &Path, wanted: &str) -> Result<Session, Error> {
+    let name = Name::from_dir(Path::new(wanted)).or_else(|invalid| {
+        // Such as `.`, in a lab's directory.
+        let dir = find::lab(wanted).map_err(|_| invalid)?;
+        Name::from_dir(&dir)
+    })?;
+    Ok(Session::at(home, &name))
 }
 
 /// The session named `wanted`, or else the only one that `fits`. `one` and `several` complete the
@@ -71,7 +75,7 @@ fn session(
 ) -> Result<Session, Error> {
     let home = stage::home()?;
     if let Some(name) = wanted {
-        let session = named(&home, name);
+        let session = named(&home, name)?;
         session.load()?;
         return Ok(session);
     }

@@ -2,6 +2,8 @@
 
 use std::{fs, path::Path};
 
+use lab_format::Name;
+
 use crate::{
     args::New,
     error::{Error, status},
@@ -81,20 +83,11 @@ kubectl create configmap owner --from-literal=name=$owner
 
 pub fn run(args: &New) -> Result<u8, Error> {
     let dir = &args.dir;
-    let id = dir
-        .file_name()
-        .and_then(|name| name.to_str())
-        .filter(|name| is_id(name))
-        .ok_or_else(|| {
-            Error::Usage(format!(
-                "{}: a lab's name must consist of lower-case letters, digits and hyphens",
-                dir.display()
-            ))
-        })?;
-    if dir.exists() {
+    let id = Name::from_dir(dir)?;
+    if dir.symlink_metadata().is_ok() {
         return Err(Error::Usage(format!("{} already exists", dir.display())));
     }
-    write(&dir.join("lab.toml"), &LAB.replace("@ID@", id))?;
+    write(&dir.join("lab.toml"), &LAB.replace("@ID@", &id))?;
     write(&dir.join("solutions/create.sh"), SOLUTION)?;
     write(&dir.join("wrong/other-namespace.sh"), OTHER_NAMESPACE)?;
     write(&dir.join("wrong/other-value.sh"), OTHER_VALUE)?;
@@ -106,14 +99,6 @@ pub fn run(args: &New) -> Result<u8, Error> {
          kubedrill verify {shown}   test that it grades correctly"
     );
     Ok(status::DONE)
-}
-
-fn is_id(name: &str) -> bool {
-    !name.is_empty()
-        && !name.starts_with('-')
-        && name
-            .chars()
-            .all(|c| matches!(c, 'a'..='z' | '0'..='9' | '-'))
 }
 
 fn write(path: &Path, text: &str) -> Result<(), Error> {

@@ -18,6 +18,7 @@ use crate::{
     paint::Paint,
     render::{self, Asked, Pace},
     script::{Step, steps},
+    script_output::Filtered,
     serve::grade_status,
     stage::{self, Stage},
 };
@@ -42,7 +43,13 @@ pub fn run(args: &Play) -> Result<u8, Error> {
     };
     let (title, steps) = (solution.title.clone(), steps(&solution.text));
     let lab = grade::load_with(&dir, seed, &solution.given)?;
-    let session = Session::at(&stage::home()?, &format!("play-{}", lab.id));
+    let session = Session::at(&stage::home()?, &lab.id.for_play());
+    if session.load().is_ok_and(|saved| saved.lab == session.name) {
+        return Err(Error::Usage(format!(
+            "the demonstration would replace your saved lab `{0}`; `kubedrill stop {0}` deletes it",
+            session.name
+        )));
+    }
     // A demonstration is never resumed.
     interrupt::arm(&session, || None)?;
     let stage = Stage::prepare(lab, session.clone(), stage::engine(&args.engine))?;
@@ -90,6 +97,7 @@ fn perform(stage: &Stage, steps: &[Step], screen: &mut Screen, paint: Paint) -> 
         .map_err(io::Error::other)?
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
+        .stderr(Stdio::null())
         .spawn()?;
     let (Some(mut input), Some(mut output)) = (shell.stdin.take(), shell.stdout.take()) else {
         return Err(io::Error::other("the shell has no pipes"));
@@ -113,7 +121,7 @@ fn perform(stage: &Stage, steps: &[Step], screen: &mut Screen, paint: Paint) -> 
 
 /// A simple pager that pauses before output scrolls off the screen.
 struct Screen {
-    out: io::Stdout,
+    out: Filtered<io::Stdout>,
     /// Whether commands are typed letter by letter.
     types: bool,
     /// The maximum number of lines between pauses; `None` disables pausing.
@@ -130,7 +138,7 @@ impl Screen {
         let page = Page::for_stdout();
         let is_watched = !fast && io::stdin().is_terminal();
         Self {
-            out: io::stdout(),
+            out: Filtered::new(io::stdout()),
             types: !fast && page.paint.on,
             room: page.room().filter(|_| is_watched),
             lines: 0,

@@ -4,7 +4,7 @@ use std::{
     collections::BTreeMap,
     ffi::OsString,
     fs::File,
-    io::{self, Read, Seek, Write},
+    io::{self, Seek, Write},
     os::unix::fs::PermissionsExt,
     path::Path,
     process::{Command, Stdio},
@@ -12,6 +12,7 @@ use std::{
 };
 
 use grade::{Report, verdict::visible};
+use lab_format::session::Session;
 use serde::de::DeserializeOwned;
 
 use crate::{
@@ -19,7 +20,11 @@ use crate::{
     error::{Error, status},
     host,
     limits::Limits,
+    script_output,
 };
+
+/// How much of the end of a run's output is kept.
+const TRANSCRIPT_BYTES: u64 = 1 << 20;
 
 /// The result of a run.
 #[derive(Debug)]
@@ -30,21 +35,41 @@ pub struct Run {
     pub took: Duration,
 }
 
-/// Creates a home directory for sessions that is deleted on drop.
-///
-/// # Errors
-/// It can't be created.
-pub fn temporary_home() -> Result<tempfile::TempDir, Error> {
-    tempfile::Builder::new()
-        .prefix("kubedrill-")
-        // The lab's users are different users on the host and must be able to traverse it.
-        .permissions(std::fs::Permissions::from_mode(0o755))
-        .tempdir()
-        .map_err(|source| Error::Io {
-            what: "create",
-            path: "a temporary directory for the lab".into(),
-            source,
-        })
+/// A home directory for sessions that is deleted on drop.
+pub struct TemporaryHome(tempfile::TempDir);
+
+impl TemporaryHome {
+    /// # Errors
+    /// It can't be created.
+    pub fn new() -> Result<Self, Error> {
+        tempfile::Builder::new()
+            .prefix("kubedrill-")
+            // The lab's users are different users on the host and must be able to traverse it.
+            .permissions(std::fs::Permissions::from_mode(0o755))
+            .tempdir()
+            .map(Self)
+            .map_err(|source| Error::Io {
+                what: "create",
+                path: "a temporary directory for the lab".into(),
+                source,
+            })
+    }
+
+    pub fn path(&self) -> &Path {
+        self.0.path()
+    }
+}
+
+impl Drop for TemporaryHome {
+    fn drop(&mut self) {
+        // A run that failed leaves its session, which may have files of other users.
+        let sessions = [Session::all(self.path()), Session::all_exams(self.path())];
+        for session in sessions.into_iter().flatten().flatten() {
+            if let Err(error) = session.remove() {
+                eprintln!("kubedrill: {error}");
+            }
+        }
+    }
 }
 
 /// Starts the lab in `dir` with the variables in `given`, runs `script` on its first node within
@@ -108,7 +133,7 @@ pub fn run_program<T: DeserializeOwned>(
         }
     };
     let begun = Instant::now();
-    let home = temporary_home()?;
+    let home = TemporaryHome::new()?;
     let mut input = tempfile::tempfile().map_err(io("write the script of"))?;
     input.write_all(script).map_err(io("write the script of"))?;
     input.rewind().map_err(io("write the script of"))?;
@@ -135,12 +160,8 @@ pub fn run_program<T: DeserializeOwned>(
         }
     }
     let output = command.output().map_err(io("start"))?;
-    let mut transcript = String::new();
-    talk.rewind().map_err(io("read the output of"))?;
-    let mut bytes = Vec::new();
-    talk.read_to_end(&mut bytes)
-        .map_err(io("read the output of"))?;
-    transcript.push_str(&String::from_utf8_lossy(&bytes));
+    let transcript =
+        script_output::tail(&mut talk, TRANSCRIPT_BYTES).map_err(io("read the output of"))?;
     let graded = output
         .status
         .code()

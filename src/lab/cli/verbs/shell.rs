@@ -9,6 +9,7 @@ use crate::{
     args::Shell,
     error::{Error, status},
     page::Page,
+    script_output::ScriptOutput,
 };
 
 /// The exit status of a shell that was killed because its node stopped.
@@ -46,11 +47,18 @@ pub fn run(args: &Shell) -> Result<u8, Error> {
     } else {
         fabric.command(&node, &Exec::new(["bash", "-s"]))?
     };
-    let ended = shell.status().map_err(|source| Error::Io {
+    let failed = |source| Error::Io {
         what: "open a shell on",
-        path: node.into(),
+        path: node.as_str().into(),
         source,
-    })?;
+    };
+    let output = (!io::stdin().is_terminal()).then(|| ScriptOutput::connect(&mut shell, false));
+    let output = output.transpose().map_err(failed)?;
+    let ended = shell.status().map_err(failed)?;
+    drop(shell);
+    if let Some(output) = output {
+        output.drain();
+    }
     // If the shell was killed, its node or the whole lab was stopped.
     let code = ended.code().and_then(|code| u8::try_from(code).ok());
     if code.is_none_or(|code| code == KILLED) {

@@ -38,10 +38,12 @@ impl Tally {
         };
         for row in rows {
             tally.labs += 1;
-            tally.points += row.points.unwrap_or(0);
+            tally.points = tally.points.saturating_add(row.points.unwrap_or(0));
             if let Some(best) = &row.best {
                 tally.solved += usize::from(best.solved);
-                tally.earned_hundredths += best.earned_hundredths;
+                tally.earned_hundredths = tally
+                    .earned_hundredths
+                    .saturating_add(best.earned_hundredths);
             }
         }
         tally
@@ -91,7 +93,7 @@ fn standing(rows: &[Row], order: &Order) -> Standing {
     for group in &order.groups {
         let (inside, others) = left
             .into_iter()
-            .partition(|row| group.labs.contains(&row.lab));
+            .partition(|row| group.labs.iter().any(|lab| *lab == *row.lab));
         left = others;
         let inside: Vec<&Row> = inside;
         groups.push(Tally::of(&group.about, inside.into_iter()));
@@ -154,7 +156,7 @@ fn next(rows: &[Row], order: &Order) -> Next {
     let labs = order.groups.iter().flat_map(|group| &group.labs);
     let mut labs = labs.filter_map(|name| {
         let mut rows = rows.iter();
-        rows.find(|row| row.kind == LAB && row.lab == *name)
+        rows.find(|row| row.kind == LAB && *name == *row.lab)
     });
     let mut others = rows.iter().filter(|row| row.kind == LAB);
     let is_open = |row: &&Row| !is_solved(row) && row.has_users;
@@ -323,7 +325,7 @@ mod tests {
     fn order(labs: &[&str]) -> Order {
         let group = |lab: &&str| Group {
             about: format!("about {lab}"),
-            labs: vec![(*lab).to_owned()],
+            labs: vec![lab.parse().unwrap()],
         };
         Order {
             groups: labs.iter().map(group).collect(),

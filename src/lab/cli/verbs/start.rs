@@ -2,13 +2,18 @@
 
 use std::{
     io::{self, IsTerminal, Write},
+    path::Path,
     process::Child,
     sync::atomic::Ordering,
     time::Duration,
 };
 
 use grade::Report;
-use lab_format::session::{Session, random_seed};
+use lab_format::{
+    Name,
+    session::{Session, random_seed},
+    standard,
+};
 use sandbox::{Exec, Fabric};
 
 use crate::{
@@ -20,20 +25,15 @@ use crate::{
     page::Page,
     question,
     render::{self, Asked, Graded, Pace},
+    script_output::{Filtered, ScriptOutput},
     serve::{self, Wishes, grade_status},
     stage::{self, Stage},
-    tools,
+    talk, tools,
 };
 
 pub fn run(args: Start) -> Result<u8, Error> {
     let dir = find::lab(&args.lab)?;
-    let home = stage::home()?;
-    let name = dir
-        .file_name()
-        .and_then(|name| name.to_str())
-        .unwrap_or(&args.lab)
-        .to_owned();
-    let session = Session::at(&home, &name);
+    let session = Session::at(&stage::home()?, &Name::from_dir(&dir)?);
     let interactive = io::stdin().is_terminal();
     let watched = session.clone();
     interrupt::arm(&session, move || {
@@ -48,6 +48,7 @@ pub fn run(args: Start) -> Result<u8, Error> {
         tools::tell_missing();
     }
     let mut stage = if wants_resume(&args, &session, interactive)? {
+        require_same_lab(&session, &dir)?;
         Stage::resume(session.clone())?
     } else {
         let seed = match args.seed {
@@ -80,6 +81,21 @@ pub fn run(args: Start) -> Result<u8, Error> {
         stage = Stage::prepare(lab, session.clone(), record.engine)?;
     };
     farewell(&stage, &wishes)
+}
+
+/// Refuses to resume the run of another lab with the same name as the one in `dir`.
+fn require_same_lab(session: &Session, dir: &Path) -> Result<(), Error> {
+    let started_from = session.load()?.lab_dir;
+    if started_from == dir {
+        return Ok(());
+    }
+    Err(Error::Usage(format!(
+        "the saved run of `{}` belongs to another lab of that name ({}, not {}): start that one to \
+         resume it, or use --again to start over",
+        session.name,
+        standard::source(&started_from),
+        standard::source(dir)
+    )))
 }
 
 /// Whether to resume an earlier run. Asks the user unless a flag decides.
@@ -278,10 +294,14 @@ fn batch(stage: &Stage, args: &Start) -> Result<u8, Error> {
     };
     let mut command = stage.fabric.command(stage.lab.home_node(), &exec)?;
     command.stdin(input::for_shell(input::changed().as_ref()));
-    if args.format == Format::Json {
-        // Standard output is for the grade.
-        command.stdout(io::stderr());
-    }
+    let failed = |source| Error::Io {
+        what: "run the script on",
+        path: stage.lab.home_node().into(),
+        source,
+    };
+    // With JSON, standard output is for the grade.
+    let output =
+        ScriptOutput::connect(&mut command, args.format == Format::Json).map_err(failed)?;
     let wishes = Wishes::script();
     let is_stopped = || wishes.stop.load(Ordering::SeqCst);
     let (ended, exceeded) = serving(stage, &wishes, || {
@@ -291,18 +311,15 @@ fn batch(stage: &Stage, args: &Start) -> Result<u8, Error> {
             &args.limits,
             &files,
             &is_stopped,
-            io::stderr(),
+            Filtered::new(io::stderr()),
         );
-        run.map_err(|source| Error::Io {
-            what: "run the script on",
-            path: stage.lab.home_node().into(),
-            source,
-        })
+        run.map_err(failed)
     })?;
+    output.drain();
     let report = match exceeded {
         Some(Exceeded::Stopped) => {
             stage.fabric.stop()?;
-            stage::remove(&stage.session)?;
+            stage.session.remove()?;
             let message = "another terminal stopped the lab; nothing was graded";
             return Err(Error::Usage(message.into()));
         }
@@ -332,7 +349,7 @@ fn batch(stage: &Stage, args: &Start) -> Result<u8, Error> {
         Format::Text => render::report(&report, Some(&stage.lab), Page::for_stdout()),
     };
     io::stdout()
-        .write_all(text.as_bytes())
+        .write_all(talk::printable(&text, Page::for_stdout().paint).as_bytes())
         .map_err(|source| Error::Io {
             what: "write to",
             path: "standard output".into(),
@@ -340,7 +357,7 @@ fn batch(stage: &Stage, args: &Start) -> Result<u8, Error> {
         })?;
     if args.discard {
         stage.fabric.stop()?;
-        stage::remove(&stage.session)?;
+        stage.session.remove()?;
     }
     Ok(grade_status(&report))
 }

@@ -13,7 +13,7 @@ use crate::{
     client,
     error::{Error, status},
     serve::Request,
-    sitting, stage,
+    stage,
 };
 
 /// How long to wait for the lab's process to release the session.
@@ -23,8 +23,8 @@ pub fn run(args: &Which) -> Result<u8, Error> {
     let session = match &args.lab {
         // A damaged session must be removable too, so its record is not read.
         Some(name) => {
-            let session = super::named(&stage::home()?, name);
-            let exam = sitting::room(&stage::home()?, &session.name);
+            let session = super::named(&stage::home()?, name)?;
+            let exam = Session::for_exam(&stage::home()?, &session.name);
             if !session.dir().exists() && exam.dir().exists() {
                 return remove_exam(&exam);
             }
@@ -64,8 +64,7 @@ fn remove_exam(exam: &Session) -> Result<u8, Error> {
         );
         return Err(Error::Usage(message));
     }
-    let _lock = exam.lock()?;
-    sitting::remove(exam)?;
+    exam.lock_and_remove()?;
     eprintln!("The exam `{}` was deleted.", exam.name);
     Ok(status::DONE)
 }
@@ -75,8 +74,7 @@ fn remove_exam(exam: &Session) -> Result<u8, Error> {
 /// # Errors
 /// It is locked, or a file can't be deleted.
 pub fn remove(session: &Session) -> Result<u8, Error> {
-    let _lock = session.lock()?;
-    stage::remove(session)?;
+    session.lock_and_remove()?;
     tell_gone(session)?;
     Ok(status::DONE)
 }

@@ -1,8 +1,10 @@
 //! `grade`: runs each submission in its own cluster, with resource limits.
 
+mod saved;
+
 use std::{
     collections::BTreeMap,
-    fs,
+    fs, io,
     path::{Path, PathBuf},
     sync::{
         Mutex,
@@ -15,7 +17,7 @@ use grade::{
     Report,
     verdict::{points, visible},
 };
-use lab_format::{keep, session::random_seed};
+use lab_format::{Lab, keep, standard};
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -30,13 +32,21 @@ use crate::{
     page::Page,
     render,
     serve::grade_status,
+    stage,
 };
+
+const MAX_SUBMISSION_BYTES: u64 = 1 << 20;
 
 /// The result for one submission.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub(super) struct Graded {
     /// The file's path, as given on the command line.
     submission: String,
+    /// The SHA-256 of its contents, in hexadecimal; empty if it was rejected unread.
+    submission_sha256: String,
+    limits: Limits,
+    /// The SHA-256 of each program that replaced a built-in one, such as `etcd`. Usually empty.
+    programs: BTreeMap<String, String>,
     seconds: f64,
     /// Absent if there is no grade.
     report: Option<Report>,
@@ -55,21 +65,49 @@ impl Graded {
     }
 }
 
+/// A file that was handed in.
+struct Submission {
+    /// Its path, with control characters escaped.
+    name: String,
+    path: PathBuf,
+    /// Its contents, or why it is rejected.
+    script: Result<Vec<u8>, String>,
+}
+
+/// What all submissions of a run have in common.
+struct Batch<'a> {
+    lab: Lab,
+    programs: BTreeMap<String, String>,
+    args: &'a Grade,
+}
+
 pub fn run(args: &Grade) -> Result<u8, Error> {
     sandbox::preflight()?;
     Home::of_runs().fits()?;
-    let dir = find::lab(&args.lab)?;
+    // Report an invalid lab or a missing submission before running anything.
+    let dir = find::lab_to_grade(&args.lab)?;
     let seed = match args.seed {
         Some(seed) => seed,
-        None => random_seed().map_err(|error| Error::Failed(error.to_string()))?,
+        None => default_seed(&grade::load(&dir, 0)?),
     };
-    // Report an invalid lab or a missing submission before running anything.
-    grade::load(&dir, seed)?;
-    let submissions = read(&args.submissions, args.shard)?;
+    let mut batch = Batch {
+        lab: grade::load(&dir, seed)?,
+        programs: BTreeMap::new(),
+        args,
+    };
+    for (name, path) in stage::engine(&args.engine).binaries {
+        let program = fs::read(&path).map_err(io("read", &path))?;
+        batch.programs.insert(name, standard::sha256(&program));
+    }
+    let Shard { index, count } = args.shard.unwrap_or(Shard { index: 1, count: 1 });
+    let paths = args.submissions.iter().skip(index - 1).step_by(count);
+    let submissions = paths
+        .map(|path| read(path))
+        .collect::<Result<Vec<_>, _>>()?;
     if let Some(results) = &args.results {
         fs::create_dir_all(results).map_err(io("create", results))?;
     }
-    let graded = grade_all(&dir, seed, &submissions, args)?;
+    let graded = batch.grade_all(&submissions)?;
     print(&graded, args.format)?;
     // Exit with the worst status: "could not check" outranks "not solved".
     Ok(graded
@@ -79,7 +117,14 @@ pub fn run(args: &Grade) -> Result<u8, Error> {
         .unwrap_or(status::DONE))
 }
 
-fn io<'a>(what: &'static str, path: &'a Path) -> impl FnOnce(std::io::Error) -> Error + use<'a> {
+/// A seed that depends only on the lab, so that all shards and reruns draw the same values.
+fn default_seed(lab: &Lab) -> u64 {
+    let digits = lab.sha256.get(..15).unwrap_or_default();
+    // Short enough to be typed again.
+    u64::from_str_radix(digits, 16).unwrap_or_default() % 1_000_000
+}
+
+fn io<'a>(what: &'static str, path: &'a Path) -> impl FnOnce(io::Error) -> Error + use<'a> {
     move |source| Error::Io {
         what,
         path: path.to_owned(),
@@ -87,116 +132,127 @@ fn io<'a>(what: &'static str, path: &'a Path) -> impl FnOnce(std::io::Error) -> 
     }
 }
 
-/// Reads the submissions in this shard, returning each one's name and script.
-fn read(paths: &[PathBuf], shard: Option<Shard>) -> Result<Vec<(String, Vec<u8>)>, Error> {
-    let Shard { index, count } = shard.unwrap_or(Shard { index: 1, count: 1 });
-    paths
-        .iter()
-        .skip(index - 1)
-        .step_by(count)
-        .map(|path| {
-            let script = fs::read(path).map_err(|error| {
-                // An unreadable submission is a usage error, not an internal one.
-                Error::Usage(format!(
-                    "could not read the submission {}: {error}",
-                    path.display()
-                ))
-            })?;
-            Ok((path.display().to_string(), script))
-        })
-        .collect()
+/// Reads a submission. A link could lead to a solution or to a private file, so none is followed.
+fn read(path: &Path) -> Result<Submission, Error> {
+    let name = visible(path.to_string_lossy());
+    let link = path.ancestors().skip(1).find(|dir| dir.is_symlink());
+    let script = match link {
+        Some(link) => Err(format!(
+            "{} is a symbolic link",
+            visible(link.to_string_lossy())
+        )),
+        None => match keep::read(path, MAX_SUBMISSION_BYTES) {
+            Ok(script) => Ok(script),
+            Err(error) if error.kind() == io::ErrorKind::InvalidData => Err(error.to_string()),
+            // An unreadable submission is a usage error, not an internal one.
+            Err(error) => {
+                let message = format!("could not read the submission {name}: {error}");
+                return Err(Error::Usage(message));
+            }
+        },
+    };
+    let path = path.to_owned();
+    Ok(Submission { name, path, script })
 }
 
-fn grade_all(
-    dir: &Path,
-    seed: u64,
-    submissions: &[(String, Vec<u8>)],
-    args: &Grade,
-) -> Result<Vec<Graded>, Error> {
-    let next = AtomicUsize::new(0);
-    let graded = Mutex::new(Vec::new());
-    let trouble = Mutex::new(None);
-    std::thread::scope(|scope| {
-        for _ in 0..args.jobs.max(1) {
-            scope.spawn(|| {
-                loop {
-                    let at = next.fetch_add(1, Ordering::Relaxed);
-                    let Some((name, script)) = submissions.get(at) else {
-                        return;
-                    };
-                    match one(dir, seed, name, script, args) {
-                        Ok(one) => {
-                            if let Ok(mut graded) = graded.lock() {
-                                graded.push((at, one));
-                            }
-                        }
-                        Err(error) => {
-                            if let Ok(mut trouble) = trouble.lock() {
-                                *trouble = Some(error);
-                            }
+impl Batch<'_> {
+    fn grade_all(&self, submissions: &[Submission]) -> Result<Vec<Graded>, Error> {
+        let next = AtomicUsize::new(0);
+        let results = Mutex::new(BTreeMap::new());
+        std::thread::scope(|scope| {
+            for _ in 0..self.args.jobs.max(1).min(submissions.len()) {
+                scope.spawn(|| {
+                    loop {
+                        let at = next.fetch_add(1, Ordering::Relaxed);
+                        let Some(submission) = submissions.get(at) else {
+                            return;
+                        };
+                        let result = self.grade_or_reuse(submission);
+                        if let Ok(mut results) = results.lock() {
+                            results.insert(at, result);
                         }
                     }
-                }
-            });
-        }
-    });
-    if let Some(error) = trouble.into_inner().unwrap_or_default() {
-        return Err(error);
+                });
+            }
+        });
+        results
+            .into_inner()
+            .unwrap_or_default()
+            .into_values()
+            .collect()
     }
-    let mut graded = graded.into_inner().unwrap_or_default();
-    graded.sort_by_key(|(at, _)| *at);
-    Ok(graded.into_iter().map(|(_, one)| one).collect())
-}
 
-/// Grades a submission, or reuses its saved result.
-fn one(dir: &Path, seed: u64, name: &str, script: &[u8], args: &Grade) -> Result<Graded, Error> {
-    let kept = args
-        .results
-        .as_ref()
-        .map(|results| results.join(format!("{}.json", file_name(name))));
-    if let Some(path) = kept.as_deref().filter(|path| path.exists()) {
-        let text = fs::read(path).map_err(io("read", path))?;
-        let graded: Graded = serde_json::from_slice(&text).map_err(|error| {
-            Error::Failed(format!(
-                "{} is not a valid result file ({error}); delete it to grade the submission again",
-                path.display()
-            ))
-        })?;
-        eprintln!("{name}: reusing {}", path.display());
-        return Ok(graded);
+    fn grade_or_reuse(&self, submission: &Submission) -> Result<Graded, Error> {
+        let (args, name) = (self.args, &submission.name);
+        let mut graded = self.ungraded(submission);
+        let results = args.results.as_ref();
+        let file = results.map(|dir| saved::path(dir, &self.lab.id, &submission.path));
+        if let Some(file) = &file
+            && let Some(saved) = saved::load(file)?
+        {
+            match saved::difference(&saved, &graded, &self.lab) {
+                Some(what) => eprintln!("{name}: grading again, because {what} changed"),
+                None => {
+                    eprintln!("{name}: reusing {}", visible(file.to_string_lossy()));
+                    return Ok(saved);
+                }
+            }
+        }
+        self.grade(submission, &mut graded);
+        // For a single submission, the text report follows at once and would repeat this line.
+        if args.submissions.len() > 1 || args.format != GradeFormat::Text {
+            eprintln!("{name}: {}", summary(&graded));
+        }
+        if let Some(file) = file {
+            keep::replace(&file, json(&graded)?.as_bytes()).map_err(io("write", &file))?;
+        }
+        Ok(graded)
     }
-    let limits = Limits {
-        time_limit: args.time_limit,
-        output_limit: args.output_limit,
-        memory_limit: args.memory_limit,
-        disk_limit: args.disk_limit,
-    };
-    let graded = match scenario::run(dir, seed, &BTreeMap::new(), script, &limits, &args.engine) {
-        Ok(run) => Graded {
-            submission: name.to_owned(),
-            seconds: run.took.as_secs_f64(),
-            report: Some(run.report),
-            trouble: String::new(),
-            output: last_lines(&run.transcript),
-        },
-        Err(error) => Graded {
-            submission: name.to_owned(),
+
+    fn ungraded(&self, submission: &Submission) -> Graded {
+        let script = submission.script.as_deref();
+        Graded {
+            submission: submission.name.clone(),
+            submission_sha256: script.map(standard::sha256).unwrap_or_default(),
+            limits: Limits {
+                time_limit: self.args.time_limit,
+                output_limit: self.args.output_limit,
+                memory_limit: self.args.memory_limit,
+                disk_limit: self.args.disk_limit,
+            },
+            programs: self.programs.clone(),
             seconds: 0.0,
             report: None,
-            trouble: error.to_string(),
+            trouble: String::new(),
             output: String::new(),
-        },
-    };
-    // For a single submission, the text report follows at once and would repeat this line.
-    if args.submissions.len() > 1 || args.format != GradeFormat::Text {
-        eprintln!("{name}: {}", summary(&graded));
+        }
     }
-    // Don't save an inconclusive result, so that the next run tries again.
-    if let Some(path) = kept.filter(|_| graded.status() != status::COULD_NOT_LOOK) {
-        let text = json(&graded)?;
-        keep::replace(&path, text.as_bytes()).map_err(io("write", &path))?;
+
+    fn grade(&self, submission: &Submission, graded: &mut Graded) {
+        let (lab, engine) = (&self.lab, &self.args.engine);
+        let script = match &submission.script {
+            Ok(script) => script,
+            Err(reason) => return graded.report = Some(grade::rejected(lab, reason)),
+        };
+        match scenario::run(
+            &lab.dir,
+            lab.seed,
+            &lab.given,
+            script,
+            &graded.limits,
+            engine,
+        ) {
+            Ok(run) if run.report.provenance.sha256 != lab.sha256 => {
+                graded.trouble = "the lab changed while submissions were being graded".into();
+            }
+            Ok(run) => {
+                graded.seconds = run.took.as_secs_f64();
+                graded.report = Some(run.report);
+                graded.output = last_lines(&run.transcript);
+            }
+            Err(error) => graded.trouble = error.to_string(),
+        }
     }
-    Ok(graded)
 }
 
 /// How many lines of a submission's output to keep, and how many characters of each.
@@ -211,19 +267,6 @@ fn last_lines(transcript: &str) -> String {
     let cut = |line: &&str| visible(line.chars().take(LONGEST_LINE).collect::<String>());
     let lines: Vec<String> = lines[last..].iter().map(cut).collect();
     lines.join("\n").trim().to_owned()
-}
-
-/// Percent-encodes a submission's path as a file name. Different paths never collide, so nobody can
-/// get another student's grade by choosing a name.
-fn file_name(name: &str) -> String {
-    name.bytes()
-        .map(|byte| match byte {
-            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'.' | b'-' | b'_' => {
-                char::from(byte).to_string()
-            }
-            _ => format!("%{byte:02X}"),
-        })
-        .collect()
 }
 
 fn summary(graded: &Graded) -> String {
@@ -274,10 +317,35 @@ fn for_people(graded: &Graded) -> String {
         _ => said(graded, "\n  | "),
     };
     format!(
-        "{}: {}\n{report}{output}\n",
+        "{}: {}\n{report}{}{output}\n",
         graded.submission,
-        summary(graded)
+        summary(graded),
+        fingerprint(graded)
     )
+}
+
+/// A line with the submission's hash; empty if it wasn't read.
+fn fingerprint(graded: &Graded) -> String {
+    match graded.submission_sha256.as_str() {
+        "" => String::new(),
+        sha256 => format!("Submission sha256 {sha256:.12}.\n"),
+    }
+}
+
+/// What was graded, as JUnit properties.
+fn properties(graded: &Graded) -> Vec<(&'static str, String)> {
+    let mut properties = vec![("submission_sha256", graded.submission_sha256.clone())];
+    if let Some(report) = &graded.report {
+        let provenance = report.provenance.clone();
+        properties.extend([
+            ("lab", report.lab.clone()),
+            ("lab_source", provenance.source),
+            ("lab_sha256", provenance.sha256),
+            ("seed", report.seed.to_string()),
+            ("kubedrill_version", provenance.kubedrill_version),
+        ]);
+    }
+    properties
 }
 
 /// The end of a submission's output, each line preceded by `before`; empty if there was none.
@@ -298,6 +366,9 @@ fn junit(graded: &[Graded]) -> Result<String, Error> {
     let mut report = quick_junit::Report::new("kubedrill");
     for one in graded {
         let mut suite = TestSuite::new(&*one.submission);
+        for (name, value) in properties(one) {
+            suite.add_property((name, value.as_str()));
+        }
         let tasks = one.report.iter().flat_map(|report| &report.tasks);
         // Split the run's time evenly, because tools add up the times of the cases.
         let cases = u32::try_from(tasks.clone().count()).unwrap_or(1).max(1);
@@ -338,7 +409,8 @@ fn junit(graded: &[Graded]) -> Result<String, Error> {
         .map_err(|error| Error::Failed(error.to_string()))
 }
 
-/// One annotation per unsolved task, on the submission's first line.
+/// A notice with the grade and what it belongs to, and one annotation per unsolved task, all on
+/// the submission's first line.
 fn annotations(graded: &Graded) -> String {
     let file = workflow_property(&graded.submission);
     let line = |level: &str, title: &str, text: &str| {
@@ -356,13 +428,15 @@ fn annotations(graded: &Graded) -> String {
         true => String::new(),
         false => format!("\n{}", said(graded, "\n").trim_end()),
     };
-    lost.map(|task| {
+    let about = format!("{}.\n{}", report.origin(), fingerprint(graded));
+    let notice = line("notice", &summary(graded), about.trim_end());
+    let lost = lost.map(|task| {
         let level = if task.failed() { "error" } else { "warning" };
         let title = format!("{}: {}", report.lab, task.id);
         let findings = render::findings(task).join("\n");
         line(level, &title, &format!("{findings}{said}"))
-    })
-    .collect()
+    });
+    std::iter::once(notice).chain(lost).collect()
 }
 
 /// Escapes the message of a GitHub Actions workflow command.
@@ -405,11 +479,19 @@ mod tests {
         ];
         Graded {
             submission: "a/b, c.sh".into(),
+            submission_sha256: "5e".into(),
+            limits: Limits::default(),
+            programs: BTreeMap::new(),
             seconds: 1.0,
             report: Some(Report {
                 lab: "lab".into(),
                 title: "Lab".into(),
                 seed: 1,
+                provenance: grade::Provenance {
+                    source: "built-in".into(),
+                    sha256: "1ab".into(),
+                    kubedrill_version: "9.9".into(),
+                },
                 points: 6,
                 earned_hundredths: 100,
                 tasks,
@@ -431,6 +513,7 @@ mod tests {
             (r#"classname="a/b, c.sh" time="0.333""#, 3),
             (r#"classname="late.sh" time="0.333""#, 3),
             ("\\u{1b}[2Jtwo</system-out>", 3),
+            (r#"name="lab_sha256" value="1ab""#, 2),
             (r#"failures="1" time="1.000""#, 2),
         ] {
             assert_eq!(text.matches(words).count(), times, "{words}: {text}");
@@ -448,14 +531,14 @@ mod tests {
         );
         assert_eq!(
             annotations(&graded()),
-            "::error file=a/b%2C c.sh,line=1,title=lab%3A bad::a check: found no, expected yes \
+            "::notice file=a/b%2C c.sh,line=1,title=1 of 6 points%2C unsolved%3A bad%2C dark::Lab lab, \
+             seed 1 (built-in, sha256 1ab, kubedrill 9.9).%0ASubmission sha256 5e.\n\
+             ::error file=a/b%2C c.sh,line=1,title=lab%3A bad::a check: found no, expected yes \
              (here)\n\
              ::warning file=a/b%2C c.sh,line=1,title=lab%3A dark::a check: could not check \
              there: night\n"
         );
         assert_eq!(summary(&graded()), "1 of 6 points, unsolved: bad, dark");
         assert_eq!(graded().status(), status::COULD_NOT_LOOK);
-        assert_eq!(file_name("a/b, c.sh"), "a%2Fb%2C%20c.sh");
-        assert_ne!(file_name("a/b.sh"), file_name("a_b.sh"));
     }
 }

@@ -56,6 +56,8 @@ const TIME_LIMIT: u64 = 600;
 /// A shorter limit for incomplete solutions, which may wait forever.
 const INCOMPLETE_TIME_LIMIT: u64 = 180;
 
+const OUTPUT_LIMIT_MIB: u64 = 16;
+
 pub fn run(args: &Verify) -> Result<u8, Error> {
     sandbox::preflight()?;
     let home = Home::of_runs();
@@ -79,7 +81,11 @@ pub fn run(args: &Verify) -> Result<u8, Error> {
             for repeat in 1..=args.repeat.max(1) {
                 // Each repeat gets different values, which must not affect the verdicts.
                 let lab = grade::load(&dir, seed.wrapping_add(u64::from(repeat - 1)))?;
-                for scenario in scenarios(&lab) {
+                let mut scenarios = scenarios(&lab);
+                if args.quick {
+                    scenarios.truncate(1 + lab.solutions.len().min(1));
+                }
+                for scenario in scenarios {
                     work.push_back((lab.clone(), scenario, repeat));
                 }
             }
@@ -170,7 +176,7 @@ fn incomplete(lab: &Lab, aside: &mut Vec<Optional>) -> Vec<Scenario> {
             let name = format!("{file}{LEFT_OUT}{shown}{nth}");
             if let Some(why) = optional {
                 aside.push(Optional {
-                    lab: lab.id.clone(),
+                    lab: lab.id.to_string(),
                     scenario: name,
                     why: why.clone(),
                 });
@@ -240,6 +246,7 @@ fn tell_incomplete(proofs: &[Proof], optional: &[Optional]) {
     }
 }
 
+/// The untouched case, then the solutions, then the wrong turns.
 fn scenarios(lab: &Lab) -> Vec<Scenario> {
     let all: Vec<String> = lab.tasks.iter().map(|task| task.id.clone()).collect();
     let mut scenarios = vec![Scenario {
@@ -331,6 +338,7 @@ fn prove(lab: &Lab, scenario: &Scenario, repeat: u32, engine: &Engine) -> Proof 
             Promise::Loses(_) => TIME_LIMIT,
             Promise::LosesSomething => INCOMPLETE_TIME_LIMIT,
         },
+        output_limit: OUTPUT_LIMIT_MIB,
         ..Limits::default()
     };
     let script = scenario.script.as_bytes();

@@ -2,7 +2,7 @@
 
 use lab_format::session::Session;
 
-use crate::{error::Error, find, sitting, stage};
+use crate::{error::Error, find, stage};
 
 /// Resolves the arguments to a lab and a task. A single argument is a task unless it names a lab, a
 /// session or a running exam.
@@ -13,9 +13,9 @@ pub(super) fn meant<'a>(
     let home = stage::home()?;
     let is_lab = match first {
         Some(first) => {
-            super::named(&home, first).exists()
-                || find::lab(first).is_ok()
-                || sitting::room(&home, first).is_running()
+            let is_started =
+                |lab: Session| lab.exists() || Session::for_exam(&home, &lab.name).is_running();
+            super::named(&home, first).is_ok_and(is_started) || find::lab(first).is_ok()
         }
         None => true,
     };
@@ -27,11 +27,11 @@ pub(super) fn meant<'a>(
 
 /// The running lab of an exam. `wanted` names the lab or the exam; `None` matches any.
 fn lab_of_an_exam(wanted: Option<&str>) -> Result<Option<Session>, Error> {
-    for room in Session::all(&sitting::home(&stage::home()?))? {
-        let labs = Session::all(room.dir())?;
+    for room in Session::all_exams(&stage::home()?)? {
+        let labs = room.labs()?;
         let mut fitting = labs
             .into_iter()
-            .filter(|lab| wanted.is_none_or(|name| name == lab.name || name == room.name));
+            .filter(|lab| wanted.is_none_or(|name| lab.name == name || room.name == name));
         if let Some(lab) = fitting.find(Session::is_running) {
             return Ok(Some(lab));
         }

@@ -2,7 +2,7 @@
 
 use kube_api::certificate::{self, Validity};
 
-use super::{FaultError, FaultKind, damage, relay};
+use super::{FaultError, FaultKind, MAX_FILE_BYTES, damage, relay};
 
 const DAY: i64 = 86_400;
 
@@ -41,9 +41,12 @@ pub fn apply(kind: &FaultKind, read: &[Vec<u8>], now: i64) -> Result<Vec<Content
             becomes,
         } => {
             let text = utf8(bytes(0), file)?;
-            match text.contains(find.as_str()) {
-                true => Ok(whole([text.replace(find.as_str(), becomes)])),
-                false => Err(no_text(file, find)),
+            match text.matches(find.as_str()).count() {
+                0 => Err(no_text(file, find)),
+                count if count.saturating_mul(becomes.len()) > MAX_FILE_BYTES => {
+                    Err(FaultError::TooLarge(file.clone()))
+                }
+                _ => Ok(whole([text.replace(find.as_str(), becomes)])),
             }
         }
         FaultKind::Truncated { percent, .. } => {

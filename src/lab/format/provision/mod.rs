@@ -230,13 +230,29 @@ fn plain_node(session: &Session, engine: &Engine, name: &str, address: Ipv4Addr)
         .iter()
         .map(|(n, p)| (n.clone(), p.clone()))
         .collect();
-    node.binds.push(HostBind {
+    node.binds.push(socket_bind(session));
+    node
+}
+
+fn socket_bind(session: &Session) -> HostBind {
+    HostBind {
         host: session.lab_dir(),
         node: LAB_DIR.into(),
         // Using the socket needs no write access, and this way nobody can replace it.
         read_only: true,
-    });
-    node
+    }
+}
+
+/// Points a saved specification at the directories of `session`. The paths in the file can't be
+/// trusted: the session may have been moved, copied or edited.
+pub fn rebind(spec: &mut FabricSpec, session: &Session) {
+    let fresh = FabricSpec::new(session.fabric_dir());
+    (spec.session_dir, spec.program) = (fresh.session_dir, fresh.program);
+    for node in &mut spec.nodes {
+        let mut binds = vec![socket_bind(session), runtime::images_bind(session)];
+        binds.retain(|bind| node.binds.iter().any(|saved| saved.node == bind.node));
+        node.binds = binds;
+    }
 }
 
 /// The login profile, including completion of task ids.

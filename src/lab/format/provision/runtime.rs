@@ -17,10 +17,18 @@ fn pod_subnet(index: u8) -> Subnet {
     }
 }
 
+/// The user's image store, as nodes see it.
+pub(super) fn images_bind(session: &Session) -> HostBind {
+    HostBind {
+        host: session.images_dir(),
+        node: "/run/kubedrill/images".into(),
+        read_only: true,
+    }
+}
+
 /// Gives each node containerd, the user's images, the CNI plugins and a Pod CIDR. With `ptp`, it
 /// also gets a network configuration and routes to the others' Pods.
 pub fn install(nodes: &mut [NodeSpec], session: &Session, network: Network) {
-    let images = session.images_dir();
     let routes: Vec<_> = nodes
         .iter()
         .zip(0..)
@@ -50,11 +58,7 @@ pub fn install(nodes: &mut [NodeSpec], session: &Session, network: Network) {
             mode: 0o755,
             uid: 0,
         });
-        node.binds.push(HostBind {
-            host: images.clone(),
-            node: "/run/kubedrill/images".into(),
-            read_only: true,
-        });
+        node.binds.push(images_bind(session));
         if network == Network::Ptp {
             let config = include_str!("ptp.conflist").replace("@SUBNET@", &subnet.to_string());
             node.files

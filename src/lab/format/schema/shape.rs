@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use serde_json::{Value, json};
 
-use crate::diagnostic::list;
+use crate::{diagnostic::list, name};
 
 /// The types of value in the format.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -67,6 +67,16 @@ impl<'a> Shape<'a> {
     /// The schema of a list's items.
     pub fn item(self) -> Self {
         Self(&self.0["items"])
+    }
+
+    /// The length limit of a string, in characters.
+    pub fn max_chars(self) -> Option<u64> {
+        self.0["maxLength"].as_u64()
+    }
+
+    /// Whether a string is a [`crate::Name`]. Names are not templates.
+    pub fn is_name(self) -> bool {
+        self.rule() == Some(name::RULE)
     }
 
     pub fn requires_items(self) -> bool {
@@ -161,6 +171,7 @@ impl<'a> Shape<'a> {
         match self.kind() {
             Type::Boolean => false.into(),
             Type::Integer => (*self.range().start()).max(0).into(),
+            Type::String if self.is_name() => "unnamed".into(),
             Type::String => "".into(),
             Type::Choice => self.0["anyOf"][0]["const"].clone(),
             Type::List => json!([]),

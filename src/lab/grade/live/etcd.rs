@@ -178,8 +178,12 @@ impl Etcd {
             .kvs)
     }
 
-    /// Whether a client without a certificate can read. Any error counts as no.
-    pub async fn lets_anyone_read(&self, address: Ipv4Addr) -> bool {
+    /// Whether a client without a certificate can read. Only a TLS alert or an authentication
+    /// error means that it can't.
+    ///
+    /// # Errors
+    /// The member neither served nor refused the client: it timed out, or the connection broke.
+    pub async fn lets_anyone_read(&self, address: Ipv4Addr) -> Result<bool, String> {
         let request = RangeRequest {
             key: b"/".to_vec().into(),
             range_end: b"0".to_vec().into(),
@@ -188,9 +192,25 @@ impl Etcd {
             ..RangeRequest::default()
         };
         match Self::connect(&self.anonymous, address).await {
-            Ok(channel) => Self::range(channel, request).await.is_ok(),
-            Err(_) => false,
+            Ok(channel) => match KvClient::new(channel).range(request).await {
+                Ok(_) => Ok(true),
+                Err(status) if is_denial(&status) => Ok(false),
+                Err(status) => Err(words(status)),
+            },
+            Err(_) if tls::is_rejected(&tls::dialer(&self.anonymous, address, 2379)).await => {
+                Ok(false)
+            }
+            Err(reason) => Err(reason),
         }
+    }
+}
+
+/// Whether etcd's authentication refused a request (`api/v3rpc/rpctypes/error.go`).
+fn is_denial(status: &tonic::Status) -> bool {
+    match status.code() {
+        tonic::Code::Unauthenticated | tonic::Code::PermissionDenied => true,
+        tonic::Code::InvalidArgument => status.message() == "etcdserver: user name is empty",
+        _ => false,
     }
 }
 
@@ -214,6 +234,29 @@ fn innermost(error: &dyn std::error::Error) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_authentication_errors_are_denials() {
+        use tonic::Status;
+        for (status, expected) in [
+            (
+                Status::invalid_argument("etcdserver: user name is empty"),
+                true,
+            ),
+            (
+                Status::permission_denied("etcdserver: permission denied"),
+                true,
+            ),
+            (
+                Status::invalid_argument("etcdserver: key is not provided"),
+                false,
+            ),
+            (Status::unavailable("etcdserver: no leader"), false),
+            (Status::deadline_exceeded("timeout"), false),
+        ] {
+            assert_eq!(is_denial(&status), expected, "{status}");
+        }
+    }
 
     #[test]
     fn a_lost_connection_is_told_by_its_cause() {

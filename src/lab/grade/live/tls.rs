@@ -4,6 +4,7 @@ use std::net::Ipv4Addr;
 
 use net::tls::{self, ClientConfig, Roots, Trust};
 use net::{Dialer, ErrorKind};
+use tokio::io::AsyncReadExt as _;
 
 use super::TIMEOUT;
 use crate::assignment::Certificates;
@@ -43,10 +44,41 @@ pub fn dialer(config: &ClientConfig, address: Ipv4Addr, port: u16) -> Dialer {
     }
 }
 
+/// Whether the server answers the handshake with an alert. In TLS 1.3 that arrives after the client
+/// has finished, so this only reads: a write could fail first, and hide the reason.
+pub async fn is_rejected(dialer: &Dialer) -> bool {
+    let mut stream = match dialer.dial().await {
+        Ok(stream) => stream,
+        Err(error) => return error.to_string().starts_with("remote error: tls:"),
+    };
+    let read = tokio::time::timeout(TIMEOUT, stream.read_u8()).await;
+    let error = read.ok().and_then(Result::err);
+    let cause = error
+        .as_ref()
+        .and_then(|error| error.get_ref()?.downcast_ref());
+    matches!(cause, Some(rustls::Error::AlertReceived(_)))
+}
+
 /// Explains a failed connection to a student.
 pub fn explain(dialer: &Dialer, error: &net::Error) -> String {
     match error.kind {
         ErrorKind::Refused => format!("nothing listens on {} (connection refused)", dialer.address),
         _ => error.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_closed_or_refused_connection_is_not_a_rejection() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap().to_string();
+        let config = tls::client(Trust::Roots(Roots::from_pem(b"")), None);
+        let dialer = Dialer::tcp(&address, Some(config));
+        let close = async move { drop(listener.accept().await) };
+        assert!(!tokio::join!(is_rejected(&dialer), close).0);
+        assert!(!is_rejected(&dialer).await);
     }
 }

@@ -12,7 +12,8 @@ use crate::{
     verdict::Outcome,
 };
 
-/// Runs a command on the node as root, and checks its result.
+/// Runs a command on the node as root, and checks its result. Exit status 125 means that it could
+/// not check, for the reason on its standard error.
 #[derive(Debug, Deserialize, JsonSchema)]
 pub struct CommandProbe {
     /// A bash script.

@@ -20,7 +20,7 @@ pub struct HealthProbe {
     #[serde(default)]
     #[schemars(range(min = 1, max = 8192))]
     size_below_mib: u32,
-    /// etcd must reject clients without a certificate.
+    /// etcd must reject clients without a certificate, with a TLS alert or an authentication error.
     #[serde(default)]
     refuses_anonymous: bool,
 }
@@ -111,7 +111,13 @@ async fn etcd(scene: &Scene<'_>, probe: &HealthProbe) -> Result {
         let expected = format!("less than {} MiB", probe.size_below_mib);
         return Err(Outcome::failed(place, found, expected));
     }
-    if probe.refuses_anonymous && scene.etcd.lets_anyone_read(scene.address).await {
+    let unknown = |reason| {
+        let reason =
+            format!("a client without a certificate was neither served nor refused: {reason}");
+        Outcome::could_not_look(&place, reason)
+    };
+    let lets_anyone_read = async || scene.etcd.lets_anyone_read(scene.address).await;
+    if probe.refuses_anonymous && lets_anyone_read().await.map_err(unknown)? {
         let found = "anyone can read without a certificate";
         let expected = "clients without a certificate to be rejected";
         return Err(Outcome::failed(place, found, expected));
