@@ -1,10 +1,10 @@
-# kubedrill in a container:
+# kubedrill in a container. This file has not been built with Docker or Podman yet.
 #
 #   docker build -t kubedrill -f Containerfile .
 #   docker run -it --rm --security-opt seccomp=unconfined --security-opt apparmor=unconfined \
 #     --security-opt systempaths=unconfined kubedrill start etcd-backup-restore
 #
-# Podman works the same way. Labs need user namespaces with their own mounts and /proc.
+# Labs need user namespaces with their own mounts and /proc.
 # Docker's seccomp and AppArmor profiles forbid those, and so does the kernel while parts of
 # /proc are masked. No privileges are needed: kubedrill runs as an ordinary user.
 

@@ -221,12 +221,16 @@ const ARROWS: &[(&str, &[&str])] = &[
 
 /// What may lie at the top, beside dotfiles.
 const TOP: &[&str] = &[
+    "CHANGELOG.md",
+    "CONTRIBUTING.md",
     "Cargo.lock",
     "Cargo.toml",
     "Containerfile",
     "LICENSE-APACHE",
     "LICENSE-MIT",
+    "NOTICE",
     "README.md",
+    "SECURITY.md",
     "book",
     "build.rs",
     "fixtures",
@@ -271,6 +275,16 @@ struct Ban {
 }
 
 const BANS: &[Ban] = &[
+    Ban {
+        crates: &["lab/cli", "lab/grade"],
+        words: &["remove_dir_all", "remove_tree", "remove_session"],
+        why: "only `Session::remove` and `Session::clear` delete trees: they check whose they are",
+    },
+    Ban {
+        crates: &["lab/format"],
+        words: &["remove_dir_all", "remove_tree"],
+        why: "trees are deleted in session/ownership.rs",
+    },
     Ban {
         crates: &["node/kubelet"],
         words: &["ContainerSpec", "Launcher"],
