@@ -16,6 +16,7 @@ pub mod json;
 pub mod klog;
 pub mod os;
 pub mod pflag;
+pub mod sort;
 pub mod strconv;
 pub mod tabwriter;
 pub mod template;

@@ -255,10 +255,11 @@ fn printf(format: &str, args: &[Found]) -> String {
             continue;
         };
         let (width, precision) = spec[..end].split_once('.').unwrap_or((&spec[..end], ""));
-        let precision: Option<usize> = precision.parse().ok();
+        // Rust's formatting panics beyond 16 bits.
+        let precision = precision.parse::<u16>().ok().map(usize::from);
         let flags = width.len() - width.trim_start_matches(['-', '+', ' ', '#', '0']).len();
         let (flags, width) = width.split_at(flags);
-        let width: usize = width.parse().unwrap_or(0);
+        let width = width.parse::<u16>().map_or(0, usize::from);
         let text = one(verb, value, precision, flags);
         let missing = width.saturating_sub(text.chars().count());
         match (flags.contains('-'), flags.contains('0')) {

@@ -65,8 +65,8 @@ impl Emitter {
 
     /// `inline`: the first entry continues the current line (after `- `).
     fn mapping(&mut self, map: &Map<String, Value>, indent: usize, inline: bool) {
-        let mut keys: Vec<&String> = map.keys().collect();
-        keys.sort_by(|a, b| natural_order(a, b));
+        let keys: Vec<&String> = map.keys().collect();
+        let keys = crate::sort::stable(keys, &|a, b| natural_order(a, b));
         for (position, key) in keys.into_iter().enumerate() {
             if position > 0 || !inline {
                 self.indent(indent);

@@ -24,7 +24,7 @@ pub fn sort_by<T>(things: &mut [T], expression: &str, object: impl Fn(&T) -> &Va
             go::quote(&shown)
         )));
     }
-    keys.sort_by(|(_, a), (_, b)| match (a, b) {
+    let keys = go::sort::stable(keys, &|(_, a), (_, b)| match (a, b) {
         (Some(a), Some(b)) => compare(a, b),
         (a, b) => a.is_some().cmp(&b.is_some()),
     });
