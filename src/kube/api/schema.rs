@@ -158,7 +158,9 @@ fn decode_value(
         (Type::Any, _) | (Type::Text, Value::String(_)) | (Type::Boolean, Value::Bool(_)) => Ok(()),
         (Type::Number, Value::Number(_)) => Ok(()),
         (Type::IntOrString, Value::String(_)) => Ok(()),
-        (Type::IntOrString, Value::Number(n)) if n.is_i64() => Ok(()),
+        (Type::IntOrString, Value::Number(n)) if n.is_i64() => {
+            decode_value(&Type::Integer(32), value, owner, path, unknown)
+        }
         (Type::Integer(bits), Value::Number(number)) => {
             // A whole number may be written as 3.0; Go reads that too.
             if let (false, Some(float)) = (number.is_i64(), number.as_f64())

@@ -1,6 +1,16 @@
 //! API timestamps (RFC 3339, UTC) and human-readable ages.
 
 use jiff::Timestamp;
+use serde_json::Value;
+
+/// Longer than the time between any two timestamps, which lie within 10,000 years of year 0.
+const MAX_SECONDS: i64 = 1 << 40;
+
+/// A duration in a 64-bit field, limited so that sums of durations and timestamps can't overflow.
+/// Decoding already limits 32-bit fields.
+pub fn seconds_at(object: &Value, path: &str) -> Option<i64> {
+    crate::object::int(object, path).map(|seconds| seconds.clamp(-MAX_SECONDS, MAX_SECONDS))
+}
 
 /// Seconds since the Unix epoch as `2026-01-02T03:04:05Z`.
 pub fn rfc3339(seconds: i64) -> String {

@@ -38,14 +38,15 @@ async fn try_hold(client: &Client, name: &str, identity: &str) -> Result<bool, E
     };
     let holder = text(&lease, "spec.holderIdentity").to_string();
     let renewed = kube_api::time::parse_micro(text(&lease, "spec.renewTime")).unwrap_or(0);
-    let valid = time - renewed < i64::try_from(DURATION.as_micros()).unwrap_or(i64::MAX);
+    let valid = (time - renewed).abs() < i64::try_from(DURATION.as_micros()).unwrap_or(i64::MAX);
     let ours = holder == identity;
     let left_behind = holder.split('_').next() == Some(hostname().as_str());
     if !ours && !holder.is_empty() && valid && !left_behind {
         return Ok(false);
     }
     if !ours {
-        let count = object::int(&lease, "spec.leaseTransitions").unwrap_or(0) + 1;
+        let count = object::int(&lease, "spec.leaseTransitions").unwrap_or(0);
+        let count = i32::try_from(count).unwrap_or(0).saturating_add(1);
         set(&mut lease, "spec.leaseTransitions", json!(count));
         set(&mut lease, "spec.acquireTime", json!(stamp));
         set(&mut lease, "spec.holderIdentity", json!(identity));

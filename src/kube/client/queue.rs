@@ -38,11 +38,11 @@ impl Queue {
         }
     }
 
-    /// Adds a key later.
+    /// Adds a key later, but within a day, so that timers for the far future don't pile up.
     pub fn add_after(self: &Arc<Self>, key: impl Into<String>, delay: Duration) {
         let (queue, key) = (Arc::clone(self), key.into());
         tokio::spawn(async move {
-            tokio::time::sleep(delay).await;
+            tokio::time::sleep(delay.min(Duration::from_secs(24 * 3600))).await;
             queue.add(key);
         });
     }

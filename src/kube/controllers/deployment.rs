@@ -171,7 +171,9 @@ impl Controller {
         }
         if new.is_none() {
             let size = self.first_size(&deployment, &sets, recreate);
-            let created = self.create(&deployment, highest + 1, size).await?;
+            let created = self
+                .create(&deployment, highest.saturating_add(1), size)
+                .await?;
             progress = Some((
                 "NewReplicaSetCreated",
                 format!("Created new replica set \"{}\"", object::name(&created)),
@@ -298,7 +300,11 @@ impl Controller {
         let mut wanted = new.clone();
         copy_annotations(deployment, &mut wanted);
         if revision(new) <= highest {
-            set_annotation(&mut wanted, REVISION, &(highest + 1).to_string());
+            set_annotation(
+                &mut wanted,
+                REVISION,
+                &highest.saturating_add(1).to_string(),
+            );
         }
         let seconds = at(deployment, "spec.minReadySeconds").clone();
         if at(&wanted, "spec.minReadySeconds") != &seconds && !seconds.is_null() {
@@ -371,7 +377,10 @@ impl Controller {
                     let share = if position + 1 == many.len() {
                         left
                     } else {
-                        ((most - total) * size + total / 2).div_euclid(total.max(1))
+                        (most - total)
+                            .saturating_mul(size)
+                            .saturating_add(total / 2)
+                            .div_euclid(total.max(1))
                     };
                     let share = if grows {
                         share.clamp(0, left.max(0))

@@ -13,6 +13,7 @@ use kube_client::{Queue, Result, work};
 use serde_json::{Map, Value, json};
 
 use super::Shared;
+use super::rollout::resolve;
 
 /// Seconds for which an evicted Pod counts as disrupted while it hasn't been deleted.
 const PATIENCE: i64 = 2 * 60;
@@ -143,32 +144,20 @@ fn wanted_replicas(shared: &Shared, pods: &[Arc<Value>]) -> i64 {
     sum
 }
 
-/// A number, or a percentage of `whole` rounded up.
-fn scaled(value: &Value, whole: i64) -> Option<i64> {
-    match value {
-        Value::Number(number) => number.as_i64(),
-        Value::String(text) => {
-            let percent: i64 = text.strip_suffix('%')?.parse().ok()?;
-            Some((whole * percent + 99).div_euclid(100))
-        }
-        _ => None,
-    }
-}
-
 /// How many Pods are expected, and how many of them must be healthy.
 fn needs(budget: &Value, pods: i64, wanted: i64) -> (i64, i64) {
     let (least, most) = (
         at(budget, "spec.minAvailable"),
         at(budget, "spec.maxUnavailable"),
     );
-    if let Some(most) = scaled(most, wanted) {
-        return (wanted, (wanted - most).max(0));
+    if !most.is_null() {
+        return (wanted, (wanted - resolve(most, wanted, true)).max(0));
     }
     // An absolute number doesn't depend on the controllers' scale.
     if least.is_number() {
-        return (pods, scaled(least, pods).unwrap_or(0));
+        return (pods, resolve(least, pods, true));
     }
-    (wanted, scaled(least, wanted).unwrap_or(0))
+    (wanted, resolve(least, wanted, true))
 }
 
 fn status_of(budget: &Value, pods: &[Arc<Value>], wanted: i64, now: i64) -> Value {

@@ -428,8 +428,8 @@ fn time_at(object: &Value, path: &str) -> Option<i64> {
 
 /// When an object's deletion was requested, which is one grace period before its timestamp.
 fn deleted_at(object: &Value) -> Option<i64> {
-    let grace = object::int(object, "metadata.deletionGracePeriodSeconds");
-    Some(time_at(object, "metadata.deletionTimestamp")?.saturating_sub(grace.unwrap_or(0)))
+    let grace = kube_api::time::seconds_at(object, "metadata.deletionGracePeriodSeconds");
+    Some(time_at(object, "metadata.deletionTimestamp")? - grace.unwrap_or(0))
 }
 
 /// Whether a Pod has been ready for at least `seconds`; if not yet, how many are left.

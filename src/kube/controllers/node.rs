@@ -32,6 +32,8 @@ struct Controller {
     pods: Arc<Store>,
     leases: Arc<Store>,
     heard: Mutex<HashMap<String, Heard>>,
+    /// By Pod UID, since when it has tolerated a taint that has no `timeAdded`.
+    tolerating_since: Mutex<HashMap<String, i64>>,
     queue: Arc<Queue>,
     evictions: Arc<Queue>,
     grace: Duration,
@@ -47,6 +49,7 @@ pub fn start(shared: &Arc<Shared>) {
         pods: shared.store(&resources::PODS),
         leases: shared.store(&resources::LEASES),
         heard: Mutex::new(HashMap::new()),
+        tolerating_since: Mutex::default(),
         queue: Queue::new(),
         evictions: Queue::new(),
         grace: Duration::from_millis(grace_ms),
@@ -90,6 +93,9 @@ pub fn start(shared: &Arc<Shared>) {
     });
     let it = Arc::clone(&controller);
     controller.pods.on_change(move |old, new| {
+        if let Some(gone) = old.filter(|old| new.map(object::uid) != Some(object::uid(old))) {
+            it.tolerating_since.lock().remove(object::uid(gone));
+        }
         let Some(pod) = new else { return };
         let moved = old.is_none_or(|old| {
             text(old, "spec.nodeName") != text(pod, "spec.nodeName")
@@ -340,6 +346,8 @@ impl Controller {
         let Some(node) = self.nodes.get(node_name) else {
             return self.orphaned(&pod, node_name).await;
         };
+        let uid = object::uid(&pod);
+        let noticed = self.tolerating_since.lock().remove(uid).unwrap_or_else(now);
         let mut wait: Option<i64> = None;
         for taint in list(&node, "spec.taints")
             .iter()
@@ -360,10 +368,13 @@ impl Controller {
             }
             let seconds = matching
                 .iter()
-                .filter_map(|t| object::int(t, "tolerationSeconds"))
+                .filter_map(|t| kube_api::time::seconds_at(t, "tolerationSeconds"))
                 .min()
                 .unwrap_or(0);
-            let since = kube_api::time::parse(text(taint, "timeAdded")).unwrap_or_else(now);
+            let since = kube_api::time::parse(text(taint, "timeAdded")).unwrap_or_else(|| {
+                self.tolerating_since.lock().insert(uid.into(), noticed);
+                noticed
+            });
             let left = since + seconds - now();
             wait = Some(wait.map_or(left, |w| w.min(left)));
         }

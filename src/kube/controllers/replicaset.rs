@@ -147,7 +147,22 @@ impl Controller {
         }
     }
 
+    /// Creates Pods in batches that double, so that a template or a quota that refuses them all
+    /// costs one request.
     async fn create(&self, key: &str, set: &Value, count: usize) -> Result<()> {
+        let mut created = 0;
+        while created < count {
+            let size = (created + 1).min(count - created);
+            match self.create_batch(key, set, size).await {
+                Err(error) if error.is_terminating() => break,
+                outcome => outcome?,
+            }
+            created += size;
+        }
+        Ok(())
+    }
+
+    async fn create_batch(&self, key: &str, set: &Value, count: usize) -> Result<()> {
         let events = self.shared.events.of("replicaset-controller");
         let namespace = object::namespace(set);
         let pod = template::pod(
@@ -183,10 +198,7 @@ impl Controller {
                 }
             }
         }
-        match failure {
-            Some(error) if !error.is_terminating() => Err(error),
-            _ => Ok(()),
-        }
+        failure.map_or(Ok(()), Err)
     }
 
     async fn delete(

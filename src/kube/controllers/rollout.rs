@@ -4,17 +4,19 @@
 use kube_api::object::{at, int};
 use serde_json::Value;
 
-/// A number or a percentage of `total`, rounded up or down.
+/// A number or a percentage of `total`, rounded up or down. Like any count of Pods, it fits in
+/// 32 bits.
 pub fn resolve(value: &Value, total: i64, up: bool) -> i64 {
-    match value {
+    let rounding = if up { 99 } else { 0 };
+    let count = match value {
         Value::Number(n) => n.as_i64().unwrap_or(0),
         Value::String(text) => match text.strip_suffix('%').and_then(|p| p.parse::<i64>().ok()) {
-            Some(percent) if up => (percent * total + 99).div_euclid(100),
-            Some(percent) => (percent * total).div_euclid(100),
+            Some(percent) => percent.saturating_mul(total).saturating_add(rounding) / 100,
             None => text.parse().unwrap_or(0),
         },
         _ => 0,
-    }
+    };
+    count.clamp(0, i32::MAX.into())
 }
 
 /// `maxSurge` and `maxUnavailable` as Pod counts.

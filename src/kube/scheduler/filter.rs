@@ -219,7 +219,7 @@ fn score(pod: &Value, node: &Value, placed: &[(Arc<Value>, String)]) -> i64 {
         let capacity = allocatable(node, resource).milli();
         if capacity > 0 {
             let taken = used.get(resource).map_or(0, |q| q.milli());
-            free += (capacity - taken).max(0) / (capacity / 100).max(1) / 2;
+            free += (capacity - taken.clamp(0, capacity)) / (capacity / 100).max(1) / 2;
         }
     }
     let owner = object::controller_of(pod).map_or("", |o| text(o, "uid"));

@@ -43,7 +43,8 @@ impl Resource {
     /// Marks an object as terminating. A shortened grace period counts from the first deletion.
     /// `now` is in seconds since the Unix epoch.
     pub fn mark_deleted(&self, object: &mut Value, seconds: i64, now: i64) {
-        let previous = object::int(object, "metadata.deletionGracePeriodSeconds").unwrap_or(0);
+        let previous =
+            crate::time::seconds_at(object, "metadata.deletionGracePeriodSeconds").unwrap_or(0);
         let end = match crate::time::parse(object::text(object, "metadata.deletionTimestamp")) {
             Some(_) if previous == 0 => return,
             Some(end) => end.saturating_sub(previous - seconds).max(now),

@@ -280,7 +280,10 @@ impl<'d> Explainer<'d> {
                 "" => "<no description>",
                 text => text,
             };
-            out.push_str(&indent(&wrap(description, 78 - blanks), blanks + 2));
+            out.push_str(&indent(
+                &wrap(description, 78usize.saturating_sub(blanks)),
+                blanks + 2,
+            ));
             out.push_str("\n\n");
         }
     }
