@@ -25,6 +25,11 @@ pub fn full_name(pod: &Value) -> String {
     )
 }
 
+/// The number of a container's or sandbox's next run. It stays within what `restartCount` can hold.
+pub fn next_attempt(attempt: u32) -> u32 {
+    attempt.saturating_add(1).min(i32::MAX.cast_unsigned())
+}
+
 /// The seconds that a Pod's containers get to stop, unless its deletion says otherwise.
 pub fn grace_seconds(pod: &Value) -> u64 {
     pod["spec"]["terminationGracePeriodSeconds"]

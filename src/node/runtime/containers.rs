@@ -195,7 +195,7 @@ pub fn stop(runtime: &Runtime, request: StopContainerRequest) -> Result<()> {
     {
         let (start, grace) = (Instant::now(), Duration::from_secs(request.timeout as u64));
         while !task.hears(container.stop_signal)
-            && now_nanos() - container.status.started_at < STARTUP_NANOS
+            && now_nanos().saturating_sub(container.status.started_at) < STARTUP_NANOS
             && start.elapsed() < grace
         {
             task.wait_for(Duration::from_millis(5));

@@ -61,7 +61,8 @@ fn sample_cpu(runtime: &Runtime, container: &Container, usage: &mut Usage) -> u6
     // The time of an exec'd process disappears with it, but clients expect a counter.
     usage.cpu_nanos = usage.cpu_nanos.max(sample.1);
     let previous = std::mem::replace(sample, (now_nanos(), usage.cpu_nanos));
-    ((sample.1 - previous.1) as f64 * 1e9 / (sample.0 - previous.0).max(1) as f64) as u64
+    let elapsed_nanos = sample.0.saturating_sub(previous.0).max(1);
+    ((sample.1 - previous.1) as f64 * 1e9 / elapsed_nanos as f64) as u64
 }
 
 fn measure(
@@ -107,11 +108,12 @@ fn measure_pod(runtime: &Runtime, processes: &Processes, pod: &Pod) -> PodSandbo
             .map_or(0, |sample| sample.1);
         total.memory_bytes += usage.memory_bytes;
         total.processes += usage.processes;
-        nano_cores += stats
+        let cores = stats
             .cpu
             .and_then(|cpu| cpu.usage_nano_cores)
             .unwrap_or_default()
             .value;
+        nano_cores = cores.saturating_add(nano_cores);
         containers.push(stats);
     }
     PodSandboxStats {

@@ -28,7 +28,7 @@ impl Subnet {
 
     /// The network address plus `n`.
     pub fn host(&self, n: u32) -> Ipv4Addr {
-        Ipv4Addr::from((u32::from(self.address) & self.mask()) + n)
+        Ipv4Addr::from((u32::from(self.address) & self.mask()).saturating_add(n))
     }
 
     /// The fabric's bridge, and every node's default route: the first address.

@@ -145,7 +145,7 @@ impl Data {
             ("ttl", [key]) => Frame::Integer(self.0.get(key).map_or(-2, |entry| {
                 entry
                     .expiry_unix_ms
-                    .map_or(-1, |time| (time - now_ms() + 500) / 1000)
+                    .map_or(-1, |time| (time.saturating_sub(now_ms()) + 500) / 1000)
             })),
             _ => return self.string_command(name, args),
         })

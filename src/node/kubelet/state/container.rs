@@ -81,7 +81,7 @@ impl Run {
         };
         Some(Self {
             status,
-            attempt: object::int(reported, "restartCount")? as u32,
+            attempt: object::int(reported, "restartCount")?.try_into().ok()?,
             ..Self::default()
         })
     }

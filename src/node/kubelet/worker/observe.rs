@@ -55,7 +55,7 @@ impl Worker {
         }
         self.state.sandbox = ready;
         if let Some(newest) = self.sandboxes.first().and_then(|one| one.metadata.as_ref()) {
-            self.sandbox_attempt = newest.attempt + 1;
+            self.sandbox_attempt = crate::state::next_attempt(newest.attempt);
         }
         for index in 0..self.slots.len() {
             self.observe_container(index).await?;

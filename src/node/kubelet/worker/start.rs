@@ -112,7 +112,7 @@ impl Worker {
         let attempt = self.state.containers[index]
             .current
             .as_ref()
-            .map_or(0, |run| run.attempt + 1);
+            .map_or(0, |run| state::next_attempt(run.attempt));
         let config = self
             .unless_stopped(self.configure(index, attempt, &image))
             .await;

@@ -357,7 +357,11 @@ fn is_heard(status: &str, signal: i32) -> bool {
         line.map_or("", str::trim)
     };
     let is_first = field("NSpid:").split_whitespace().last() == Some("1");
-    let bit = 1 << (signal - 1);
+    // An image can name any number as its stop signal.
+    let bit = match signal {
+        1..=64 => 1 << (signal - 1),
+        _ => return true,
+    };
     let among = |name: &str| u64::from_str_radix(field(name), 16).is_ok_and(|set| set & bit != 0);
     !is_first || among("SigCgt:") || among("SigBlk:")
 }

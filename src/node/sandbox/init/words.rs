@@ -166,6 +166,9 @@ fn in_class(class: &str, letter: char) -> bool {
     within != negated
 }
 
+/// About 3,000 years. A longer span could overflow when it is added to a time.
+const MAX_SPAN_SECONDS: f64 = 1e11;
+
 /// Parses a timeout; `infinity` and 0 mean none.
 pub(super) fn limit(value: &str) -> Option<Duration> {
     duration(value).filter(|limit| !limit.is_zero())
@@ -206,7 +209,7 @@ pub(super) fn duration(value: &str) -> Option<Duration> {
             };
         rest = rest[end..].trim_start();
     }
-    Duration::try_from_secs_f64(total).ok()
+    Duration::try_from_secs_f64(total.min(MAX_SPAN_SECONDS)).ok()
 }
 
 #[cfg(test)]

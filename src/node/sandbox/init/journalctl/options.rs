@@ -271,7 +271,7 @@ fn parse_time(text: &str) -> Result<i64, String> {
     if let Some(seconds) = text.strip_prefix('@') {
         return seconds
             .parse::<i64>()
-            .map(|seconds| seconds * 1_000_000)
+            .map(|seconds| seconds.saturating_mul(1_000_000))
             .map_err(|_| wrong());
     }
     let relative = text.strip_suffix("ago").or_else(|| text.strip_prefix('-'));
