@@ -99,6 +99,23 @@ fn end_quietly_without_a_reader() {
     }));
 }
 
+/// The exit status after a panic, as Rust sets it for one in the main thread.
+const PANICKED: i32 = 101;
+
+/// Runs an applet so that a panic in any thread or task ends the process, once it is reported.
+/// Otherwise a daemon would lose one worker for good, and still look healthy.
+fn run_applet(run: Applet, args: Vec<OsString>) -> ExitCode {
+    // The grader is no daemon: it waits for its threads, and survives a probe that panics.
+    if args[0] != "grade-inside" {
+        let report = std::panic::take_hook();
+        std::panic::set_hook(Box::new(move |panic| {
+            report(panic);
+            std::process::exit(PANICKED);
+        }));
+    }
+    run(args)
+}
+
 fn main() -> ExitCode {
     end_quietly_without_a_reader();
     let mut args: Vec<OsString> = std::env::args_os().collect();
@@ -116,16 +133,16 @@ fn main() -> ExitCode {
         // The images' programs run only through links: `kubedrill pause` must not hang.
         if called.to_str().is_some_and(applets::exists) {
             args[0] = called;
-            return applets::run(args);
+            return run_applet(applets::run, args);
         }
         if let Some(run) = applet(&called) {
             args[0] = called;
-            return run(args);
+            return run_applet(run, args);
         }
     }
     if let Some(run) = args.get(1).and_then(|word| applet(word)) {
         args.remove(0);
-        return run(args);
+        return run_applet(run, args);
     }
     if cli::is_on_a_node() {
         return cli::run_on_node(args);

@@ -53,6 +53,7 @@ mod node_tools;
 mod node_units;
 mod node_words;
 mod one_file;
+mod panics;
 mod pod_network;
 mod poor_hosts;
 mod sandbox_fabric;

@@ -250,11 +250,7 @@ impl Drop for Trail {
     fn drop(&mut self) {
         let closed = json!({"metadata": {}, "status": "Success", "message": "Connection closed early", "code": 200});
         set_default(&mut self.event, "responseStatus", closed);
-        self.write(if std::thread::panicking() {
-            "Panic"
-        } else {
-            self.last_stage
-        });
+        self.write(self.last_stage);
     }
 }
 
