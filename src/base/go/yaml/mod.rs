@@ -8,8 +8,10 @@
 //! follows version 2's rules and learners compare the output with upstream's.
 
 mod emit;
+mod messages;
 mod parse;
 mod resolve;
+mod stray;
 #[cfg(test)]
 mod tests;
 

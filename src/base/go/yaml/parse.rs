@@ -1,6 +1,8 @@
 //! Parses YAML into JSON values.
 
+use super::messages::{go_words, missing_bracket};
 use super::resolve::{Resolved, resolve, resolve_key, to_value};
+use super::stray;
 use base64::Engine as _;
 use granit_parser::{ErrorKind, Event, Parser, ScalarStyle, ScanError, Span, Tag};
 use serde_json::{Map, Value};
@@ -26,6 +28,15 @@ pub struct YamlError {
     pub message: String,
     /// Whether the only problem is an under-indented continuation of a quoted string.
     unindented: bool,
+}
+
+const INVALID_SEPARATOR: &str = "invalid Yaml document separator: ";
+
+impl YamlError {
+    /// Whether the error is in a `---` line, which kubectl finds before it parses any YAML.
+    pub fn is_in_separator(&self) -> bool {
+        self.message.starts_with(INVALID_SEPARATOR)
+    }
 }
 
 /// One document of a text and the line on which it starts.
@@ -66,13 +77,15 @@ pub fn documents(text: &str) -> Vec<Result<Document, YamlError>> {
         return found.into_iter().map(Ok).collect();
     }
     let mut documents = Vec::new();
-    for (first_line, chunk) in split(text) {
-        match parse_chunk(chunk, first_line, usize::MAX) {
-            Ok((Value::Null, _)) => {}
-            Ok((value, _)) => documents.push(Ok(Document {
-                line: first_line + 1,
-                value,
-            })),
+    for chunk in split(text) {
+        let parsed = chunk.and_then(|(lines_before, chunk)| {
+            let (value, _) = parse_chunk(chunk, lines_before, usize::MAX)?;
+            let line = lines_before + 1;
+            Ok(Document { line, value })
+        });
+        match parsed {
+            Ok(document) if document.value.is_null() => {}
+            Ok(document) => documents.push(Ok(document)),
             Err(error) => {
                 documents.push(Err(error));
                 break;
@@ -119,22 +132,30 @@ fn parse_json_stream(text: &str) -> Option<Vec<Document>> {
     }
 }
 
-/// Splits at lines that hold `---` and at most spaces, with the number of lines before each chunk.
-fn split(text: &str) -> Vec<(usize, &str)> {
+/// Splits at lines that start with `---`, with the number of lines before each chunk. Only a comment
+/// may follow on such a line.
+fn split(text: &str) -> Vec<Result<(usize, &str), YamlError>> {
     let mut chunks = Vec::new();
     let (mut start, mut start_line, mut at) = (0, 0, 0);
     for (number, line) in text.split_inclusive('\n').enumerate() {
         let end = at + line.len();
-        if line
-            .strip_prefix("---")
-            .is_some_and(|rest| rest.trim().is_empty() || rest.trim().starts_with('#'))
-        {
-            chunks.push((start_line, &text[start..at]));
+        if let Some(rest) = line.strip_prefix("---").map(str::trim) {
+            if !rest.is_empty() && !rest.starts_with('#') {
+                chunks.push(Err(YamlError {
+                    line: number + 1,
+                    column: 1,
+                    go_line: None,
+                    message: format!("{INVALID_SEPARATOR}{rest}"),
+                    unindented: false,
+                }));
+                return chunks;
+            }
+            chunks.push(Ok((start_line, &text[start..at])));
             (start, start_line) = (end, number + 1);
         }
         at = end;
     }
-    chunks.push((start_line, &text[start..]));
+    chunks.push(Ok((start_line, &text[start..])));
     chunks
 }
 
@@ -142,7 +163,7 @@ fn split(text: &str) -> Vec<(usize, &str)> {
 /// Leading spaces are insignificant there, so it is safe to add some.
 fn parse_chunk(text: &str, lines_before: usize, max_values: usize) -> Parsed {
     let blanks = |line: &str| line.len() - line.trim_start_matches(' ').len();
-    let mut text = Cow::Borrowed(text);
+    let mut text = Cow::Borrowed(text.trim_start_matches('\u{feff}'));
     let (mut indented, mut reread_bytes) = (0, 0);
     loop {
         match read_chunk(&text, lines_before, max_values) {
@@ -175,8 +196,26 @@ fn parse_chunk(text: &str, lines_before: usize, max_values: usize) -> Parsed {
                 reread_bytes += more.len();
                 text = Cow::Owned(more);
             }
-            read => return read,
+            read => return refuse_stray(read, &text, lines_before),
         }
+    }
+}
+
+/// Replaces the result with the error for a stray character, unless an earlier line has an error.
+fn refuse_stray(read: Parsed, text: &str, lines_before: usize) -> Parsed {
+    let Some((place, message)) = stray::first(text) else {
+        return read;
+    };
+    let line = lines_before + place.line;
+    match read {
+        Err(earlier) if earlier.line < line => Err(earlier),
+        _ => Err(YamlError {
+            line,
+            column: place.column + 1,
+            go_line: (place.line > 1).then_some(place.line),
+            message: message.to_owned(),
+            unindented: false,
+        }),
     }
 }
 
@@ -456,86 +495,4 @@ fn size(value: &Value) -> usize {
         Value::String(string) => 1 + text(string),
         _ => 1,
     }
-}
-
-/// go-yaml's message for an error, and whether it comes from the scanner (rather than the parser,
-/// which counts lines from zero).
-fn go_words(e: &ScanError) -> (String, bool) {
-    let words = match e.kind() {
-        ErrorKind::MappingValueNotAllowed
-        | ErrorKind::InvalidColonPlacement
-        | ErrorKind::InvalidMappingValueWhitespace => {
-            "mapping values are not allowed in this context"
-        }
-        ErrorKind::MappingKeyNotAllowed => "mapping keys are not allowed in this context",
-        ErrorKind::SimpleKeyExpected | ErrorKind::InvalidSimpleKey => "could not find expected ':'",
-        ErrorKind::BlockSequenceEntryNotAllowed | ErrorKind::InvalidBlockEntryWhitespace => {
-            "block sequence entries are not allowed in this context"
-        }
-        ErrorKind::TabNotAllowed
-        | ErrorKind::TabInBlockIndentation
-        | ErrorKind::TabInIndentation
-        | ErrorKind::TabAtBlockScalarStart => "found character that cannot start any token",
-        ErrorKind::UnexpectedCharacter { .. } => "found character that cannot start any token",
-        ErrorKind::TabInPlainScalar => "found a tab character that violates indentation",
-        ErrorKind::MissingAnchorOrAliasName => {
-            "did not find expected alphabetic or numeric character"
-        }
-        ErrorKind::InvalidBlockScalarHeader => "did not find expected comment or line break",
-        ErrorKind::UnclosedQuotedScalar => "found unexpected end of stream",
-        ErrorKind::UnknownQuotedScalarEscape => "found unknown escape character",
-        ErrorKind::ExpectedBlockMappingKey
-        | ErrorKind::UnexpectedEofBlockMapping
-        | ErrorKind::InvalidTrailingSingleQuotedScalar
-        | ErrorKind::InvalidTrailingDoubleQuotedScalar => {
-            return ("did not find expected key".to_owned(), false);
-        }
-        ErrorKind::ExpectedBlockSequenceEntry | ErrorKind::UnexpectedEofBlockSequence => {
-            return ("did not find expected '-' indicator".to_owned(), false);
-        }
-        ErrorKind::ExpectedFlowMappingSeparator
-        | ErrorKind::UnexpectedEofFlowMapping
-        | ErrorKind::UnexpectedEofImplicitFlowMapping => {
-            return ("did not find expected ',' or '}'".to_owned(), false);
-        }
-        ErrorKind::ExpectedFlowSequenceSeparator | ErrorKind::UnexpectedEofFlowSequence => {
-            return ("did not find expected ',' or ']'".to_owned(), false);
-        }
-        ErrorKind::UnclosedFlowCollection { .. } => {
-            return ("did not find expected ',' or ']'".to_owned(), false);
-        }
-        ErrorKind::ExpectedNodeContent | ErrorKind::UnexpectedEof => {
-            return ("did not find expected node content".to_owned(), false);
-        }
-        ErrorKind::ExpectedDocumentStart | ErrorKind::InvalidIndentation => {
-            return ("did not find expected <document start>".to_owned(), false);
-        }
-        ErrorKind::UnknownAnchor => return ("unknown anchor referenced".to_owned(), false),
-        _ => return (e.info(), true),
-    };
-    (words.to_owned(), true)
-}
-
-/// The closing bracket that go-yaml would ask for, if the error is inside a flow collection.
-fn missing_bracket(text: &str, e: &ScanError) -> Option<char> {
-    if !matches!(
-        e.kind(),
-        ErrorKind::InvalidColonPlacement
-            | ErrorKind::InvalidTrailingSingleQuotedScalar
-            | ErrorKind::InvalidTrailingDoubleQuotedScalar
-    ) {
-        return None;
-    }
-    let (mut open, mut quoted) = (Vec::new(), false);
-    for c in text.chars().take(e.marker().index()) {
-        match c {
-            '"' => quoted = !quoted,
-            _ if quoted => {}
-            '[' => open.push(']'),
-            '{' => open.push('}'),
-            ']' | '}' => drop(open.pop()),
-            _ => {}
-        }
-    }
-    open.pop()
 }

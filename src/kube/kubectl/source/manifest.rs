@@ -73,6 +73,7 @@ fn documents(manifest: &Manifest, validates: bool) -> (Vec<Value>, Option<String
     let (name, mut documents) = (&manifest.name, Vec::new());
     for document in go::yaml::documents(&manifest.text) {
         let error = match document {
+            Err(e) if e.is_in_separator() => format!("error parsing {name}: {}", e.message),
             Err(e) => format!("error parsing {name}: error converting YAML to JSON: {e}"),
             Ok(document) => match validate(&document.value) {
                 Err(e) if validates => format!(
