@@ -32,7 +32,9 @@ pub fn run(args: &[OsString]) -> Option<ExitCode> {
         "grpc-proxy" => ("forward gRPC calls to a cluster", flags::GRPC_PROXY),
         _ => return None,
     };
-    let is_start = args.get(2).is_some_and(|word| word == "start");
+    let words = &args[2..];
+    let is_start = go::cobra::first_argument(&FlagSet::new(&[], &[]), words)
+        .is_some_and(|at| words[at] == "start");
     let (mut flags, usage) = if is_start {
         (
             FlagSet::new(table, flags::COMMON),
@@ -48,7 +50,7 @@ pub fn run(args: &[OsString]) -> Option<ExitCode> {
         "Usage:\n  etcd {command} {usage}\n\nFlags:\n{}",
         flags::describe(&flags)
     );
-    if let Err(error) = flags.parse(&args[2..]) {
+    if let Err(error) = flags.parse(words) {
         eprint!("Error: {error}\n{usage}\n{error}");
     } else if !is_start || flags.boolean("help") {
         print!("{summary}\n\n{usage}");
