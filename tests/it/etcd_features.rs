@@ -31,6 +31,61 @@ fn conflicting_flags_are_refused() {
 }
 
 #[test]
+fn a_configuration_file_with_a_stray_tab_is_refused() {
+    testkit::compare("etcd/config-tabs", SIDES, |whose| {
+        // The last key would stop a server that reads the whole file.
+        let refusal = |text: &str| {
+            let site = Site::new();
+            let text = format!("{text}\ninitial-cluster-state: invalid\n");
+            fs::write(site.dir.path().join("etcd.yaml"), text).unwrap();
+            site.spawn(whose.etcd(), "--config-file=etcd.yaml")
+                .failure()
+        };
+        [
+            "\tname: a",
+            "# a\n \tname: a",
+            "name: a\n\t",
+            "name: 'a'\n\t# b",
+        ]
+        .into_iter()
+        .map(|text| (format!("{text:?}"), refusal(text)))
+        .collect()
+    });
+}
+
+#[test]
+fn debug_variables_show_the_raft_status() {
+    testkit::compare("etcd/debug-vars", SIDES, |whose| {
+        let (site, mut seen) = (Site::new(), Transcript::default());
+        let _member = site.start(whose, "--enable-v2=false");
+        let answer = get(&site.client, "/debug/vars");
+        let mut headers = answer.headers.iter();
+        let content_type = headers.find(|line| line.starts_with("content-type"));
+        seen.add("header", content_type.unwrap());
+        let variables = answer.json();
+        let args = variables["cmdline"].as_array().unwrap();
+        seen.add("last argument", args.last().unwrap());
+        assert!(variables["file_descriptor_limit"].is_u64());
+        let status = &variables["raft.status"];
+        let id = status["id"].as_str().unwrap();
+        let fields = status.as_object().unwrap().iter();
+        let mut fields = Vec::from_iter(fields.filter(|(name, _)| *name != "progress"));
+        fields.extend(status["progress"][id].as_object().unwrap());
+        fields.sort_by_key(|(name, _)| *name);
+        for (name, value) in fields {
+            let shown = match value.as_u64() {
+                Some(1..) => "a positive number".to_owned(),
+                _ => value.to_string().replace(id, "ID"),
+            };
+            seen.add(name, shown);
+        }
+        let post = site.client.ask(PATIENCE, "POST", "/debug/vars", "");
+        seen.add("POST", post.unwrap().status);
+        seen
+    });
+}
+
+#[test]
 fn signals_v2_deprecation_and_bootstrap_defrag() {
     testkit::compare("etcd/restarts", SIDES, |whose| {
         let (site, mut seen) = (Site::new(), Transcript::default());
@@ -310,9 +365,10 @@ fn force_new_cluster_after_a_crash_removes_members_from_the_database() {
     let site = Site::new();
     let member = site.start(Whose::Ours, "");
     member.await_log("cluster version is updated");
+    site.client.put("a", "1").unwrap();
+    // Unlike a put, this is not yet marked as committed when it is logged.
     let add = json!({"peerURLs": [url(1)], "isLearner": true});
     site.client.post("/v3/cluster/member/add", &add).unwrap();
-    site.client.put("a", "1").unwrap();
     // This commits the database.
     site.client
         .post("/v3/maintenance/hash", &json!({}))

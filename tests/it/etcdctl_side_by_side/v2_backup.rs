@@ -177,6 +177,36 @@ fn backups_of_api_2_find_the_log_by_themselves() {
     }
 }
 
+#[test]
+fn backups_of_a_killed_member_have_its_last_write() {
+    compare("v2-backup-after-kill", |side| {
+        let mut member = Member::start_once(side, &["--enable-v2"]);
+        let two = |port: u16, words: &[&str]| {
+            let endpoint = format!("--endpoints=http://127.0.0.1:{port}");
+            let output = ctl2(side, &[&["--no-sync", &endpoint], words].concat());
+            assert!(output.status.success(), "{words:?}: {output:?}");
+            text(&output.stdout)
+        };
+        for value in ["first", "last"] {
+            two(member.client, &["set", "/key", value]);
+        }
+        member.process.kill().expect("it runs");
+        member.process.wait().expect("it ends");
+        let data = format!("--data-dir={}", member.dir.path().join("data").display());
+        let mut seen = Transcript::default();
+        for flag in ["--with-v3=true", "--with-v3=false"] {
+            let copy = member.dir.path().join(flag);
+            let to = format!("--backup-dir={}", copy.display());
+            let made = run(side, "etcdutl", &["backup", &data, &to, flag]);
+            assert!(made.status.success(), "{made:?}");
+            let server = Server::start(side, &copy, &["--force-new-cluster", "--enable-v2"]);
+            server.ask(&["put", "ready", "yes"]);
+            seen.add(flag, two(server.client, &["get", "/key"]));
+        }
+        seen
+    });
+}
+
 /// Both sides refuse; ours leaves nothing behind, and says why in a line.
 #[test]
 fn backups_of_api_2_that_can_not_be() {

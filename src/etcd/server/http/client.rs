@@ -6,6 +6,7 @@ use axum::{extract::Request, response::Response};
 use http::{HeaderValue, Method, StatusCode, header};
 
 use super::{
+    descriptors,
     gateway::Gateway,
     gauges, health,
     peer::version,
@@ -96,6 +97,7 @@ impl ClientHandler {
             path if self.pprof && path.starts_with(super::pprof::PATH) => {
                 super::pprof::handle(request.into_parts().0.uri).await
             }
+            "/debug/vars" => variables(&self.server, &method).await,
             "/version" => version(&self.server, &method),
             _ => monitoring(&self.server, request).await,
         }
@@ -139,6 +141,25 @@ impl ClientHandler {
             .any(|allowed| origin == allowed)
             .then(|| origin.clone())
     }
+}
+
+/// Go's `expvar` page, without `memstats`, which describes Go's runtime.
+async fn variables(server: &Server, method: &Method) -> Response {
+    if method != Method::GET {
+        return answer::wrong_method("GET");
+    }
+    let status = match server.raft_status().await {
+        Ok(status) => status.json,
+        Err(error) => return answer::error(StatusCode::SERVICE_UNAVAILABLE, &error.to_string()),
+    };
+    let args = std::env::args_os().map(|arg| arg.to_string_lossy().into_owned());
+    let lines = [
+        format!(r#""cmdline": {}"#, serde_json::Value::from_iter(args)),
+        format!(r#""file_descriptor_limit": {}"#, descriptors::limit()),
+        format!(r#""raft.status": {status}"#),
+    ];
+    let body = format!("{{\n{}\n}}\n", lines.join(",\n"));
+    answer::ok("application/json; charset=utf-8", body)
 }
 
 /// `/metrics` and the health checks, all that a metrics port serves.

@@ -7,11 +7,12 @@
 mod elections;
 mod proposals;
 mod retention;
+mod status;
 
 use std::{collections::VecDeque, sync::atomic::Ordering, time::Duration};
 
 use prost::Message as _;
-use raft::{ProgressState, RawNode, SnapshotStatus, StateRole, eraftpb as lib};
+use raft::{RawNode, SnapshotStatus, StateRole, eraftpb as lib};
 use tokio::sync::mpsc;
 use wire::raftpb as pb;
 
@@ -54,6 +55,8 @@ pub(crate) struct Driver {
     campaign_after: Option<u64>,
     /// The commit index at startup.
     initial_commit: u64,
+    /// The last entry that this member logged as committed while it was the only voter.
+    sole_commit: u64,
     catchup_entries: u64,
     /// Index of a saved snapshot that the log may be compacted for.
     compactable: u64,
@@ -80,6 +83,7 @@ impl Driver {
             handover_ticks: 0,
             campaign_after: Some(initial_commit),
             initial_commit,
+            sole_commit: 0,
             catchup_entries,
             compactable: 0,
             broken: None,
@@ -353,7 +357,7 @@ impl Driver {
         self.log.append(&entries);
         let write = Write {
             number: ready.number(),
-            hard_state: ready.hs().map(convert::hard_state_out),
+            hard_state: self.hard_state_to_log(ready.hs().is_some(), &entries),
             entries,
             snapshot: snapshot.map(convert::snapshot_out),
         };
@@ -368,6 +372,32 @@ impl Driver {
         if new_state.is_some_and(|(lead, _)| lead != 0) {
             self.retry();
         }
+    }
+
+    /// The only voter commits an entry by syncing it, so it logs the commit index in the same write,
+    /// as upstream does. Otherwise, after a crash, a backup or `--force-new-cluster` would drop the
+    /// last acknowledged entries as uncommitted.
+    fn hard_state_to_log(
+        &mut self,
+        has_changed: bool,
+        entries: &[lib::Entry],
+    ) -> Option<pb::HardState> {
+        let raft = &self.node.raft;
+        match entries.last() {
+            Some(last) if self.is_sole_leader() && !raft.has_pending_conf() => {
+                self.sole_commit = last.index;
+            }
+            _ if has_changed => {}
+            _ => return None,
+        }
+        let mut state = convert::hard_state_out(&raft.hard_state());
+        state.commit = state.commit.max(self.sole_commit);
+        Some(state)
+    }
+
+    fn is_sole_leader(&self) -> bool {
+        let raft = &self.node.raft;
+        raft.state == StateRole::Leader && raft.prs().is_singleton() && raft.promotable()
     }
 
     fn write(&mut self, write: Write, must_sync: bool, messages: Vec<lib::Message>) {
@@ -418,10 +448,7 @@ impl Driver {
         progress
             .committed
             .fetch_max(raft.raft_log.committed, Ordering::AcqRel);
-        let sole_leader = raft.state == StateRole::Leader
-            && raft.prs().is_singleton()
-            && raft.promotable()
-            && raft.commit_to_current_term();
+        let sole_leader = self.is_sole_leader() && raft.commit_to_current_term();
         progress.sole_leader.store(sole_leader, Ordering::Release);
     }
 
@@ -454,19 +481,5 @@ impl Driver {
         if !out.is_empty() {
             self.outlets.transport.send(out);
         }
-    }
-
-    fn status(&self) -> RaftStatus {
-        let raft = &self.node.raft;
-        let leads = raft.state == StateRole::Leader;
-        let matched = leads.then(|| {
-            let of = |(id, progress): (&u64, &raft::Progress)| {
-                // A member that gets a snapshot has nothing that counts yet.
-                let waits = progress.state == ProgressState::Snapshot;
-                (*id, if waits { 0 } else { progress.matched })
-            };
-            raft.prs().iter().map(of).collect()
-        });
-        RaftStatus { matched }
     }
 }

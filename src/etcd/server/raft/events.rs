@@ -86,6 +86,8 @@ pub(crate) enum ApplyJob {
 pub(crate) struct RaftStatus {
     /// Each member's match index, if this member leads.
     pub(crate) matched: Option<Vec<(u64, u64)>>,
+    /// `raft.status` in `/debug/vars`.
+    pub(crate) json: serde_json::Value,
 }
 
 /// The raft loop's output channels.
