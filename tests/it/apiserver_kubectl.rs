@@ -8,6 +8,7 @@ mod access;
 mod changes;
 mod guards;
 mod kinds;
+mod namespaces;
 mod requests;
 mod settings;
 

@@ -12,6 +12,10 @@ use serde_json::{Value, json};
 
 use super::Shared;
 
+/// How long a deleted namespace keeps its contents (`namespaceDeletionGracePeriod`). Clients rely on
+/// it: `kubectl delete -f` deletes a file's Namespace first, and then expects to find the rest.
+const GRACE_PERIOD: Duration = Duration::from_secs(5);
+
 /// Starts the controller.
 pub fn start(shared: &Arc<Shared>) {
     let queue = Queue::new();
@@ -19,16 +23,19 @@ pub fn start(shared: &Arc<Shared>) {
     let wake = Arc::clone(&queue);
     store.on_change(move |_, new| {
         if let Some(namespace) = new.filter(|n| object::deleting(n)) {
-            wake.add(object::name(namespace));
+            // With the UID, a late wake-up can't shorten the wait of a successor of the same name.
+            let (name, uid) = (object::name(namespace), object::uid(namespace));
+            wake.add_after(format!("{name}/{uid}"), GRACE_PERIOD);
         }
     });
     let (shared, again) = (Arc::clone(shared), Arc::clone(&queue));
-    work("namespace", &queue, 2, move |name| {
+    work("namespace", &queue, 2, move |key| {
         let (shared, again) = (Arc::clone(&shared), Arc::clone(&again));
         async move {
-            if sync(&shared, &name).await? {
+            let (name, uid) = key.split_once('/').unwrap_or_default();
+            if sync(&shared, name, uid).await? {
                 // The remaining objects are terminating; check again later.
-                again.add_after(name, Duration::from_millis(250));
+                again.add_after(key, Duration::from_millis(250));
             }
             Ok(())
         }
@@ -36,14 +43,14 @@ pub fn start(shared: &Arc<Shared>) {
 }
 
 /// One pass; true if something is left.
-async fn sync(shared: &Shared, name: &str) -> Result<bool> {
+async fn sync(shared: &Shared, name: &str, uid: &str) -> Result<bool> {
     let store = shared.store(&resources::NAMESPACES);
     let current = match shared.client.get(&store.resource, "", name).await {
         Ok(current) => current,
         Err(error) if error.is_not_found() => return Ok(false),
         Err(error) => return Err(error),
     };
-    if !object::deleting(&current) {
+    if object::uid(&current) != uid {
         return Ok(false);
     }
     let (mut left, mut stuck): (Vec<String>, Vec<String>) = (Vec::new(), Vec::new());
