@@ -28,6 +28,6 @@ kubectl -n $space create secret generic fresh --from-literal=a=b
 kubectl get secrets --all-namespaces -o json | kubectl replace -f -
 
 # It is no longer readable in etcd.
-ETCDCTL_API=3 etcdctl --endpoints=https://127.0.0.1:2379 --cacert=/etc/kubernetes/pki/etcd/ca.crt \
+etcdctl --endpoints=https://127.0.0.1:2379 --cacert=/etc/kubernetes/pki/etcd/ca.crt \
   --cert=/etc/kubernetes/pki/etcd/server.crt --key=/etc/kubernetes/pki/etcd/server.key \
   get /registry/secrets/$space/$old --print-value-only | head -c 40 | od -c | head -3

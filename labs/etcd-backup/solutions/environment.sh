@@ -1,5 +1,5 @@
 # etcdctl can take all its settings from the environment.
-export ETCDCTL_API=3 ETCDCTL_ENDPOINTS=https://127.0.0.1:2379 \
+export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379 \
   ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt \
   ETCDCTL_CERT=/etc/kubernetes/pki/etcd/healthcheck-client.crt \
   ETCDCTL_KEY=/etc/kubernetes/pki/etcd/healthcheck-client.key

@@ -3,7 +3,7 @@ kubectl get pods -n kube-system -o wide
 
 # The certificates of this node's member work for all members.
 flag() { ssh -n $2 sed -n "'s|^ *- --$1=||p'" /etc/kubernetes/manifests/etcd.yaml; }
-etcdctl() { ETCDCTL_API=3 command etcdctl --cacert=$(flag trusted-ca-file $(hostname)) --cert=$(flag cert-file $(hostname)) --key=$(flag key-file $(hostname)) "$@"; }
+etcdctl() { command etcdctl --cacert=$(flag trusted-ca-file $(hostname)) --cert=$(flag cert-file $(hostname)) --key=$(flag key-file $(hostname)) "$@"; }
 etcdctl member list -w table
 etcdctl endpoint status --cluster -w table
 

@@ -1,7 +1,7 @@
 # Files can be outdated, the running process can't.
 flags() { ssh -n $1 'tr "\0" "\n" < /proc/$(pgrep -x etcd)/cmdline'; }
 flag() { flags $2 | sed -n "s|^--$1=||p"; }
-etcdctl() { kubectl -n kube-system exec etcd-$(hostname) -- sh -c "ETCDCTL_API=3 etcdctl --endpoints=https://127.0.0.1:2379 --cacert=$(flag trusted-ca-file $(hostname)) --cert=$(flag cert-file $(hostname)) --key=$(flag key-file $(hostname)) $*"; }
+etcdctl() { kubectl -n kube-system exec etcd-$(hostname) -- etcdctl --endpoints=https://127.0.0.1:2379 --cacert=$(flag trusted-ca-file $(hostname)) --cert=$(flag cert-file $(hostname)) --key=$(flag key-file $(hostname)) "$@"; }
 etcdctl member list
 
 # Find the leader by its ID.

@@ -3,7 +3,7 @@ kubectl get pods -n kube-system -o wide
 ssh -n $where systemctl cat etcd
 
 # One certificate and key work for all members.
-export ETCDCTL_API=3 ETCDCTL_ENDPOINTS=https://127.0.0.1:2379 ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt \
+export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379 ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt \
   ETCDCTL_CERT=/etc/kubernetes/pki/etcd/peer.crt ETCDCTL_KEY=/etc/kubernetes/pki/etcd/peer.key
 cat > /root/cluster.txt <<END
 endpoints: $(etcdctl member list | cut -d, -f5 | paste -sd,)

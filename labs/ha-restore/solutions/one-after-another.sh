@@ -9,7 +9,7 @@ cluster=controlplane=https://192.168.10.150:2380,controlplane2=https://192.168.1
 
 # Restore each member with its own name and peer URL.
 restore() {
-  ssh -n "$1" etcdctl snapshot restore "$file" --name "$1" \
+  ssh -n "$1" etcdutl snapshot restore "$file" --name "$1" \
     --initial-cluster $cluster --initial-cluster-token "$token" \
     --initial-advertise-peer-urls "https://$2:2380" --data-dir "$dir"
 }

@@ -15,7 +15,7 @@ etcdctl get /accounts/$last --consistency=s --print-value-only | tee /root/balan
 # The survivor has the latest data. Without a timeout, `snapshot save` waits forever if
 # nothing answers.
 etcdctl --command-timeout=30s snapshot save /root/survivor.db
-etcdctl snapshot status /root/survivor.db -w table
+etcdutl snapshot status /root/survivor.db -w table
 systemctl stop etcd
 mv /var/lib/etcd /var/lib/etcd-before
 
@@ -23,7 +23,7 @@ mv /var/lib/etcd /var/lib/etcd-before
 cluster=etcd1=https://192.168.10.171:2380,etcd2=https://192.168.10.172:2380,etcd3=https://192.168.10.173:2380
 for number in 1 2 3; do
   [ etcd$number = "$(hostname)" ] || scp /root/survivor.db etcd$number:/root/survivor.db
-  ssh -n etcd$number "etcdctl snapshot restore /root/survivor.db --name etcd$number --initial-cluster $cluster \
+  ssh -n etcd$number "etcdutl snapshot restore /root/survivor.db --name etcd$number --initial-cluster $cluster \
     --initial-cluster-token after-the-loss --initial-advertise-peer-urls https://192.168.10.17$number:2380 --data-dir /var/lib/etcd &&
     chown -R etcd:etcd /var/lib/etcd"
 done

@@ -8,7 +8,7 @@ done
 
 # On each node, restore the member and point the volume to it.
 cat > /root/restore.sh <<'END'
-etcdctl snapshot restore /opt/$1.db --name $(hostname) --initial-cluster-token $2 \
+etcdutl snapshot restore /opt/$1.db --name $(hostname) --initial-cluster-token $2 \
   --initial-cluster controlplane=https://192.168.10.150:2380,controlplane2=https://192.168.10.151:2380,controlplane3=https://192.168.10.152:2380 \
   --initial-advertise-peer-urls https://$(hostname -i):2380 --data-dir /var/lib/etcd-restored
 sed -i '/hostPath/{n;s|path: /var/lib/etcd$|path: /var/lib/etcd-restored|}' /root/manifests/etcd.yaml
@@ -19,7 +19,7 @@ for node in controlplane controlplane2 controlplane3; do ssh -n $node bash /root
 # Start etcd first, then the rest.
 for node in controlplane controlplane2 controlplane3; do ssh -n $node mv /root/manifests/etcd.yaml /etc/kubernetes/manifests/; done
 for attempt in $(seq 30); do
-  [ "$(ETCDCTL_API=3 etcdctl --endpoints=https://192.168.10.150:2379,https://192.168.10.151:2379,https://192.168.10.152:2379 \
+  [ "$(etcdctl --endpoints=https://192.168.10.150:2379,https://192.168.10.151:2379,https://192.168.10.152:2379 \
     --cacert=/etc/kubernetes/pki/etcd/ca.crt --cert=/etc/kubernetes/pki/etcd/server.crt --key=/etc/kubernetes/pki/etcd/server.key \
     --command-timeout=2s endpoint health 2>&1 | grep -c 'is healthy')" = 3 ] && break
   sleep 0.5

@@ -1,13 +1,13 @@
 cat > /usr/local/bin/etcd-backup <<'END'
 #!/bin/bash
 set -euo pipefail
-export ETCDCTL_API=3 ETCDCTL_ENDPOINTS=https://127.0.0.1:2379
+export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379
 export ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt
 export ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
 dir=DIR keep=KEEP
 mkdir -p "$dir"
 file=$dir/etcd-$(date +%Y%m%d-%H%M%S.%N).db
-if ! etcdctl snapshot save "$file" || ! etcdctl snapshot status "$file" -w table; then
+if ! etcdctl snapshot save "$file" || ! etcdutl snapshot status "$file" -w table; then
   echo "the snapshot $file is not good" >&2
   rm -f "$file"
   exit 1

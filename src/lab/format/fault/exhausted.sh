@@ -1,7 +1,7 @@
 # $1: the key
 etcdctl() { /usr/local/lib/kubedrill/kubedrill etcdctl "$@"; }
 pki=/etc/kubernetes/pki/etcd
-export ETCDCTL_API=3 ETCDCTL_ENDPOINTS=https://127.0.0.1:2379
+export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379
 export ETCDCTL_CACERT=$pki/ca.crt ETCDCTL_CERT=$pki/server.crt ETCDCTL_KEY=$pki/server.key
 deadline=$((SECONDS + 45))
 until etcdctl --command-timeout=2s endpoint health >/dev/null 2>&1; do

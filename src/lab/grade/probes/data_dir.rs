@@ -30,7 +30,7 @@ pub struct DataDirProbe {
     /// The node's running etcd must be using it.
     #[serde(default)]
     in_use: bool,
-    /// It must have been created by `snapshot restore`.
+    /// It must have been created by `etcdutl snapshot restore`.
     #[serde(default)]
     restored: bool,
     /// The user who must own the directory and its database.
@@ -128,7 +128,7 @@ impl Probe for DataDirProbe {
             return Err(Outcome::failed(
                 place,
                 found,
-                "a member created by `snapshot restore`",
+                "a member created by `etcdutl snapshot restore`",
             ));
         }
         keys_are_as_asked(&place, &keyspace, &self.holds, &self.lacks)?;

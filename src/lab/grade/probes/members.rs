@@ -184,7 +184,10 @@ fn are_those_asked_for(
             "the cluster {:x} that the lab started with",
             identity.cluster_id
         );
-        return failed(found, "a new cluster, created by `snapshot restore`");
+        return failed(
+            found,
+            "a new cluster, created by `etcdutl snapshot restore`",
+        );
     }
     if !probe.token.is_empty()
         && let Some(other) = identity.members.iter().find(|one| {

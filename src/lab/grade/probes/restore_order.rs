@@ -176,11 +176,11 @@ fn objection(seen: &[Seen]) -> Option<(&str, String)> {
     None
 }
 
-/// When `snapshot restore` made the directory: it writes the first raft snapshot, which
+/// When `etcdutl snapshot restore` made the directory: it writes the first raft snapshot, which
 /// nothing changes later.
 fn restored_at(node: &Node<'_>, path: &str) -> Result<SystemTime> {
     let missing = || {
-        let found = "no directory created by `snapshot restore`";
+        let found = "no directory created by `etcdutl snapshot restore`";
         Outcome::failed(node.place(path), found, EXPECTED)
     };
     // It is called after its term, 1, and its index: one entry for each member.

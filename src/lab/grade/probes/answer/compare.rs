@@ -146,7 +146,9 @@ impl Truth {
             Self::OneMember { .. } => "the current leader".into(),
             Self::Sizes(_) => "the current size of the database".into(),
             Self::Lines(all) => format!("exactly the {} keys that exist now", all.len()),
-            Self::Status { .. } => "the output of `snapshot status` for this snapshot".into(),
+            Self::Status { .. } => {
+                "the output of `etcdutl snapshot status` for this snapshot".into()
+            }
             Self::Deployment { .. } => "how the running etcd is started".into(),
         }
     }

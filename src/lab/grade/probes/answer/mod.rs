@@ -92,7 +92,7 @@ enum Fact {
     KeyValue,
     /// The value at `field` in the object `of`.
     Object,
-    /// The output of `snapshot status` for the snapshot `of`.
+    /// The output of `etcdutl snapshot status` for the snapshot `of`.
     SnapshotStatus,
     /// The log lines of the Pod or workload `of`, in any order and with any prefix.
     Log,
