@@ -64,7 +64,7 @@ fn verify(dir: &Path) -> Result<Duration, Error> {
         source,
     };
     let begun = Instant::now();
-    let output = Command::new(std::env::current_exe().map_err(io)?)
+    let output = Command::new("/proc/self/exe")
         .arg("verify")
         .arg(dir)
         .output()

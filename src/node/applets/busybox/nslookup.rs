@@ -10,7 +10,7 @@ use simple_dns::{CLASS, Name, Packet, PacketFlag, Question, RCODE, ResourceRecor
 use crate::process::{self, Outcome, unsupported};
 
 /// The recipe writes this file.
-const VERSION_FILE: &str = "/usr/local/lib/kubedrill/busybox-version";
+const VERSION_FILE: &str = "/usr/local/share/kubedrill/busybox-version";
 const TYPES: [(&str, TYPE); 5] = [
     ("a", TYPE::A),
     ("aaaa", TYPE::AAAA),

@@ -11,7 +11,7 @@ use super::root::{PLAIN, bind_in, new, top_level_links};
 use super::{Bind, ContainerSpec, ImageRoot};
 use crate::error::{Context as _, Result};
 use crate::node::{ensure_dir, ensure_target, open_path, overlay_with, path_of};
-use crate::paths::{LIBRARY, PROGRAM};
+use crate::paths::LIBRARY;
 use crate::sys;
 
 /// The parts of the node's `/usr` that an image can borrow. `/usr` as a whole can't be a lower
@@ -66,7 +66,8 @@ pub(super) fn mount(spec: &ContainerSpec, image: &ImageRoot, root: &Path) -> Res
     for path in ["/etc/alternatives", "/etc/ld.so.cache"] {
         borrow_missing(root, Path::new(path))?;
     }
-    borrow(root, Path::new(PROGRAM))?;
+    // Its files can't be mounted one by one after they were replaced on the host.
+    borrow(root, Path::new(LIBRARY))?;
     replace_applets(root)?;
     Ok(writable)
 }
@@ -81,7 +82,6 @@ fn replace_applets(root: &Path) -> Result<()> {
         let dir = ensure_target(root, Path::new("/usr/local/bin"), true)?;
         let link = path_of(&dir).join(binary.file_name());
         if fs::remove_file(&link).is_ok() {
-            borrow(root, &binary.path())?;
             std::os::unix::fs::symlink(binary.path(), link).context("link a replacement binary")?;
         }
     }

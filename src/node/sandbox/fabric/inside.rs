@@ -1,10 +1,11 @@
 //! PID 1 of the fabric: owns the bridge, creates the nodes and reaps orphans. When it dies, the
 //! kernel kills all nodes.
 
+use std::collections::HashMap;
 use std::fs;
 use std::io::{Read as _, Write as _};
 use std::os::fd::{AsFd as _, OwnedFd};
-use std::os::unix::fs::PermissionsExt as _;
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -151,12 +152,15 @@ fn open_all(spec: &FabricSpec) -> Result<Vec<Opened>> {
         });
         Ok(())
     };
-    open(&spec.program, "program".to_owned(), true)?;
     for node in &spec.nodes {
         let own = spec.session_dir.join("nodes").join(&node.name);
         open(&own, format!("nodes/{}", node.name), false)?;
-        for (index, (_, path)) in node.binaries.iter().enumerate() {
-            open(path, format!("binary-{}-{index}", node.name), true)?;
+        // Once a file is deleted or replaced on the host, it can't be bind-mounted any more, but a
+        // directory in which it is already mounted can.
+        let library = format!("library-{}", node.name);
+        open(&spec.program, format!("{library}/kubedrill"), true)?;
+        for (name, path) in &node.binaries {
+            open(path, format!("{library}/bin/{name}"), true)?;
         }
         for (index, wanted) in node.binds.iter().enumerate() {
             open(&wanted.host, format!("bind-{}-{index}", node.name), false)?;
@@ -182,6 +186,7 @@ fn stage(opened: Vec<Opened>, ids: &IdMap) -> Result<()> {
         Some("mode=755"),
     )
     .context("mount the staging directory")?;
+    let mut copies = HashMap::new();
     for Opened { fd, name, program } in opened {
         let source = node::path_of(&fd);
         let target = Path::new(STAGE).join(&name);
@@ -195,15 +200,27 @@ fn stage(opened: Vec<Opened>, ids: &IdMap) -> Result<()> {
         // The lab's root may be a different host user from the file's owner.
         let readable = found.permissions().mode() & 0o005 == 0o005;
         if program && ids.root().0 != nix::unistd::getuid().as_raw() && !readable {
-            let name = name.display();
+            let name = name.file_name().unwrap_or_default().display();
             return Err(Error::Spec(format!(
-                "the {name} must be readable and executable for everyone (chmod a+rx)"
+                "the program {name} must be readable and executable for everyone (chmod a+rx)"
             )));
         }
-        fs::File::create(&target).context("populate the staging directory")?;
+        for parent in target.ancestors().skip(1).collect::<Vec<_>>().iter().rev() {
+            node::ensure_dir(parent, 0o755)?;
+        }
+        let what = || format!("stage the host's {}", name.display());
+        fs::File::create(&target).with_context(what)?;
         if node::bind(&source, &target, false).is_err() {
-            // A running binary that was replaced on disk can't be bind-mounted, but can be read.
-            fs::copy(&source, &target).with_context(|| format!("copy the {}", name.display()))?;
+            // It was already replaced, but can still be read. All nodes share one copy.
+            let copy = copies.entry((found.dev(), found.ino()));
+            let copy = copy.or_insert_with(|| target.clone());
+            if *copy == target {
+                fs::copy(&source, &target).with_context(what)?;
+            }
+            node::bind(copy, &target, false)?;
+        }
+        if program {
+            node::remount_bind(&target, libc::MS_RDONLY | libc::MS_NOSUID | libc::MS_NODEV)?;
         }
     }
     Ok(())

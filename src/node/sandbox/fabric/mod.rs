@@ -213,7 +213,7 @@ impl Fabric {
             exec: exec.clone(),
             window: None,
         };
-        enter::command(&state.program, &request)
+        enter::command(&state.program(), &request)
     }
 
     /// An interactive root login shell on a node, with its own pseudo-terminal. The caller should
@@ -234,7 +234,7 @@ impl Fabric {
     pub fn enter_network(&self, command: &Command) -> Result<Command> {
         let state = self.state()?;
         let inside = serde_json::to_string(&state.inside).context("write the request")?;
-        let mut entering = Command::new(&state.program);
+        let mut entering = Command::new(state.program());
         entering
             .arg0("kubedrill")
             .args(["sandbox-enter", "network", &inside]);

@@ -26,8 +26,6 @@ pub(crate) struct State {
     pub(crate) inside: Process,
     /// In the order of the specification.
     pub(crate) nodes: Vec<NodeEntry>,
-    /// The kubedrill binary that runs it.
-    pub(crate) program: PathBuf,
     /// Whether there are users besides root.
     pub(crate) has_users: bool,
 }
@@ -45,6 +43,11 @@ pub(super) fn lock_path(session_dir: &Path) -> PathBuf {
 }
 
 impl State {
+    /// The kubedrill binary that runs the fabric, even if its file has been replaced or deleted.
+    pub(crate) fn program(&self) -> PathBuf {
+        PathBuf::from(format!("/proc/{}/exe", self.supervisor.pid))
+    }
+
     /// Reads the state of a running fabric; `None` if the file is missing or stale.
     pub(crate) fn read(session_dir: &Path) -> io::Result<Option<State>> {
         let text = match fs::read(state_path(session_dir)) {
@@ -96,7 +99,6 @@ mod tests {
             supervisor,
             inside: Process::now(std::process::id() as i32).expect("this process runs"),
             nodes: Vec::new(),
-            program: PathBuf::new(),
             has_users: false,
         }
     }

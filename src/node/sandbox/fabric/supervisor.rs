@@ -131,7 +131,6 @@ fn start(lifeline: &UnixStream) -> Result<(Supervisor, Flock<fs::File>)> {
         supervisor,
         inside,
         nodes: nodes.collect(),
-        program: spec.program.clone(),
         has_users: ids.has_users(),
     };
     let lifeline = lifeline

@@ -49,9 +49,8 @@ struct HostSide {
     old_root: OwnedFd,
     usr: OwnedFd,
     etc: OwnedFd,
-    program: OwnedFd,
-    /// Replacement binaries, with their names on the node.
-    binaries: Vec<(String, OwnedFd)>,
+    /// kubedrill and the replacement binaries.
+    library: OwnedFd,
     binds: Vec<OwnedFd>,
     devices: Vec<(&'static str, OwnedFd)>,
     /// Links and directories of the host's root: `bin`, `lib64`…
@@ -120,11 +119,6 @@ fn open_host_side(plan: &Plan<'_>) -> Result<HostSide> {
     let open = |path: &Path| mounts::open_path(path);
     let stage = plan.stage;
     let own = stage.join("nodes").join(&plan.node.name);
-    let mut binaries = Vec::new();
-    for (index, (name, _)) in plan.node.binaries.iter().enumerate() {
-        let path = stage.join(format!("binary-{}-{index}", plan.node.name));
-        binaries.push((name.clone(), open(&path)?));
-    }
     let mut binds = Vec::new();
     for index in 0..plan.node.binds.len() {
         binds.push(open(
@@ -157,8 +151,7 @@ fn open_host_side(plan: &Plan<'_>) -> Result<HostSide> {
         old_root: open(Path::new("/"))?,
         usr: open(Path::new("/usr"))?,
         etc: open(Path::new("/etc"))?,
-        program: open(&stage.join("program"))?,
-        binaries,
+        library: open(&stage.join(format!("library-{}", plan.node.name)))?,
         binds,
         devices,
         links,

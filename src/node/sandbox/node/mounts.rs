@@ -10,7 +10,7 @@ use nix::fcntl::OFlag;
 use nix::mount::{MsFlags, mount};
 use nix::sys::stat::Mode;
 
-use super::{HostSide, LIBRARY, PROGRAM, Plan, etc};
+use super::{HostSide, LIBRARY, Plan, etc};
 use crate::error::{Context as _, Error, Result};
 use crate::sys;
 
@@ -312,23 +312,7 @@ fn prepare_layers(layers: &Path, usr: &Path) -> Result<()> {
 fn mount_library(host: &HostSide) -> Result<()> {
     let library = Path::new(LIBRARY);
     ensure_dir(library, 0o755)?;
-    mount_new(
-        "tmpfs",
-        LIBRARY,
-        MsFlags::MS_NOSUID | MsFlags::MS_NODEV,
-        "mode=755,size=1m",
-    )?;
-    let place = |fd: &OwnedFd, target: &Path| -> Result<()> {
-        fs::File::create(target).with_context(|| format!("create {}", target.display()))?;
-        bind(&path_of(fd), target, false)?;
-        remount_bind(target, libc::MS_RDONLY | libc::MS_NOSUID | libc::MS_NODEV)
-    };
-    place(&host.program, Path::new(PROGRAM))?;
-    let bin = library.join("bin");
-    ensure_dir(&bin, 0o755)?;
-    for (name, fd) in &host.binaries {
-        place(fd, &bin.join(name))?;
-    }
+    bind(&path_of(&host.library), library, true)?;
     remount_bind(library, libc::MS_RDONLY | libc::MS_NOSUID | libc::MS_NODEV)
 }
 
