@@ -47,6 +47,7 @@ mod lab_interrupts;
 mod lab_many;
 mod lab_mistakes;
 mod lab_progress;
+mod lab_restarts;
 mod lab_submissions;
 mod name_server;
 mod node_tools;

@@ -24,6 +24,7 @@ mod looks;
 mod page;
 mod paint;
 mod question;
+mod reboot;
 mod render;
 mod script;
 mod script_output;

@@ -82,8 +82,8 @@ pub fn await_cluster(fabric: &Fabric, scene: &Scene, lab: &Lab) -> Result<(), Er
     Ok(())
 }
 
-/// Waits for the API server of a resumed lab. A timeout is not an error, because the student may
-/// have left in the middle of a repair.
+/// Waits for the API server after a resume or a reboot. A timeout is not an error, because the
+/// student may be in the middle of a repair.
 pub fn await_answer(fabric: &Fabric, node: &str) -> Result<(), Error> {
     const WAIT: &str = "export KUBECONFIG=/etc/kubernetes/super-admin.conf
         cd /etc/kubernetes/manifests 2>/dev/null || exit 0
@@ -110,7 +110,7 @@ pub fn await_answer(fabric: &Fabric, node: &str) -> Result<(), Error> {
     let _ = announcer.join();
     if !answered {
         eprintln!(
-            "The API server is still not responding. If it worked when you left, check\n\
+            "The API server is still not responding. If it worked before, check\n\
              `crictl ps -a` and `crictl logs`."
         );
     }

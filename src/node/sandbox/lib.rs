@@ -41,7 +41,8 @@ use std::process::ExitCode;
 pub use cgroup::probe_cgroups;
 pub use error::{Error, Preflight, Result};
 pub use fabric::{
-    Fabric, Holder, NetworkView, NodeProcess, NodeState, maps_users, preflight, remove_session,
+    Boot, Fabric, Holder, NetworkView, NodeProcess, NodeState, maps_users, preflight,
+    remove_session,
 };
 pub use features::{check_kernel_features, print_missing_features};
 pub use netlink::{add_host_address, delete_route, remove_host_address, replace_route};

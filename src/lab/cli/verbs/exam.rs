@@ -29,7 +29,7 @@ use crate::{
     input, interrupt,
     looking::Looking,
     page::Page,
-    question,
+    question, reboot,
     render::{self, Asked},
     script_output::ScriptOutput,
     serve::Wishes,
@@ -346,8 +346,7 @@ impl Hall {
                 return Err(Error::Failed("the exam has no clock".into()));
             };
             // Only now does the socket exist, which a script may use at once.
-            let child = shell.insert(self.shell(&stage)?);
-            let left = wait(child, clock)?;
+            let (child, left) = self.attend(&stage, clock, &mut shell)?;
             if left == Left::Time {
                 eprintln!("\r\nTime is up.\r");
             }
@@ -365,6 +364,29 @@ impl Hall {
             self.sitting.warned = clock.warned.load(Ordering::SeqCst);
         }
         result
+    }
+
+    /// Runs the student's shell, and a new one after each reboot, until they leave the lab.
+    fn attend<'a>(
+        &self,
+        stage: &Stage,
+        clock: &Clock,
+        shell: &'a mut Option<Child>,
+    ) -> Result<(&'a mut Child, Left), Error> {
+        let mut boots = reboot::boots(&stage.fabric)?;
+        let child = shell.insert(self.shell(stage)?);
+        loop {
+            let left = wait(child, clock)?;
+            if left != Left::Exit || !reboot::reopens(stage, &boots)? {
+                // When time is up, the shell is still usable, so the grade can't wait.
+                if left != Left::Time {
+                    reboot::settle(stage, &boots)?;
+                }
+                return Ok((child, left));
+            }
+            boots = reboot::boots(&stage.fabric)?;
+            *child = self.shell(stage)?;
+        }
     }
 
     fn shell(&self, stage: &Stage) -> Result<Child, Error> {

@@ -2,13 +2,14 @@
 
 use std::io::{self, IsTerminal};
 
-use sandbox::{Exec, Fabric};
+use sandbox::{Exec, Fabric, NodeState};
 
 use super::which::{meant, running};
 use crate::{
     args::Shell,
     error::{Error, status},
     page::Page,
+    reboot,
     script_output::ScriptOutput,
 };
 
@@ -42,30 +43,42 @@ pub fn run(args: &Shell) -> Result<u8, Error> {
         );
         return Err(Error::Usage(message));
     }
-    let mut shell = if io::stdin().is_terminal() {
-        fabric.shell(&node)?
-    } else {
-        fabric.command(&node, &Exec::new(["bash", "-s"]))?
+    attend(&fabric, &node, &session.name)
+}
+
+/// Runs the shell. At a terminal, opens a new one after each reboot.
+fn attend(fabric: &Fabric, node: &str, lab: &str) -> Result<u8, Error> {
+    let interactive = io::stdin().is_terminal();
+    let ended = loop {
+        let boots = reboot::boots(fabric)?;
+        let mut shell = if interactive {
+            fabric.shell(node)?
+        } else {
+            fabric.command(node, &Exec::new(["bash", "-s"]))?
+        };
+        let failed = |source| Error::Io {
+            what: "open a shell on",
+            path: node.into(),
+            source,
+        };
+        let output = (!interactive).then(|| ScriptOutput::connect(&mut shell, false));
+        let output = output.transpose().map_err(failed)?;
+        let ended = shell.status().map_err(failed)?;
+        drop(shell);
+        if let Some(output) = output {
+            output.drain();
+        }
+        match reboot::follow(fabric, &boots, node) {
+            Some(NodeState::Up) if interactive => eprintln!("{node} is up again."),
+            Some(_) => return Ok(status::DONE),
+            None => break ended,
+        }
     };
-    let failed = |source| Error::Io {
-        what: "open a shell on",
-        path: node.as_str().into(),
-        source,
-    };
-    let output = (!io::stdin().is_terminal()).then(|| ScriptOutput::connect(&mut shell, false));
-    let output = output.transpose().map_err(failed)?;
-    let ended = shell.status().map_err(failed)?;
-    drop(shell);
-    if let Some(output) = output {
-        output.drain();
-    }
     // If the shell was killed, its node or the whole lab was stopped.
     let code = ended.code().and_then(|code| u8::try_from(code).ok());
     if code.is_none_or(|code| code == KILLED) {
-        let words = format!(
-            "The node was switched off: the lab `{}` was exited, stopped or reset.",
-            session.name
-        );
+        let words =
+            format!("The node was switched off: the lab `{lab}` was exited, stopped or reset.");
         eprintln!("\n{}", Page::for_stderr().hang("", "", &words));
     }
     Ok(code.unwrap_or(status::FAILED))

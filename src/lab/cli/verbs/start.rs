@@ -23,7 +23,7 @@ use crate::{
     limits::{self, Exceeded},
     looking::Looking,
     page::Page,
-    question,
+    question, reboot,
     render::{self, Asked, Graded, Pace},
     script_output::{Filtered, ScriptOutput},
     serve::{self, Wishes, grade_status},
@@ -178,14 +178,23 @@ fn greet(stage: &Stage) -> Result<(), Error> {
 
 /// Runs the student's shell and serves its lab commands.
 fn attend(stage: &Stage, wishes: &Wishes) -> Result<(), Error> {
-    let mut shell = stage.fabric.shell(stage.lab.home_node())?;
     serving(stage, wishes, || {
-        let mut child = shell.spawn().map_err(|source| Error::Io {
-            what: "open a shell on",
-            path: stage.lab.home_node().into(),
-            source,
-        })?;
-        wait(&mut child, wishes, &stage.fabric)
+        loop {
+            let boots = reboot::boots(&stage.fabric)?;
+            let mut shell = stage.fabric.shell(stage.lab.home_node())?;
+            let mut child = shell.spawn().map_err(|source| Error::Io {
+                what: "open a shell on",
+                path: stage.lab.home_node().into(),
+                source,
+            })?;
+            wait(&mut child, wishes, &stage.fabric)?;
+            if wishes.any() {
+                return Ok(());
+            }
+            if !reboot::reopens(stage, &boots)? {
+                return reboot::settle(stage, &boots);
+            }
+        }
     })
 }
 
@@ -302,6 +311,7 @@ fn batch(stage: &Stage, args: &Start) -> Result<u8, Error> {
     // With JSON, standard output is for the grade.
     let output =
         ScriptOutput::connect(&mut command, args.format == Format::Json).map_err(failed)?;
+    let boots = reboot::boots(&stage.fabric)?;
     let wishes = Wishes::script();
     let is_stopped = || wishes.stop.load(Ordering::SeqCst);
     let (ended, exceeded) = serving(stage, &wishes, || {
@@ -336,9 +346,12 @@ fn batch(stage: &Stage, args: &Start) -> Result<u8, Error> {
             }
         }
         None => {
-            if !ended.success() {
+            if reboot::follow(&stage.fabric, &boots, stage.lab.home_node()).is_some() {
+                eprintln!("That ended the script.");
+            } else if !ended.success() {
                 eprintln!("The script failed ({ended}).");
             }
+            reboot::settle(stage, &boots)?;
             stage.check(&|_| ())?
         }
     };

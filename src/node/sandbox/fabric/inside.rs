@@ -395,6 +395,7 @@ impl Inside<'_> {
         };
         match order {
             Order::Go => Ok(()),
+            Order::Settle => self.reap(),
             Order::Kill(name) => {
                 let index = find(&self.nodes, name)?;
                 self.end_node(index, Duration::ZERO)

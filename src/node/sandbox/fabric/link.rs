@@ -19,6 +19,8 @@ pub(super) enum Order {
     Boot(String),
     /// Kill a node.
     Kill(String),
+    /// Deal with the nodes that have ended.
+    Settle,
 }
 
 /// From inside.

@@ -1,5 +1,6 @@
 //! [`Fabric`], the host's handle to a set of nodes and their network.
 
+mod boot;
 mod inside;
 mod link;
 mod look;
@@ -28,6 +29,7 @@ use crate::process::Process;
 use crate::spec::{Exec, FabricSpec, File};
 use crate::{cgroup, sys};
 
+pub use boot::Boot;
 pub use look::Holder;
 pub use network::NetworkView;
 pub(crate) use preflight::{mount_trial_file_systems, trial};

@@ -35,6 +35,8 @@ pub(super) enum Request {
     Reboot(String),
     /// Kill a node.
     Kill(String),
+    /// Answer once the nodes that have ended are noted, or booted again.
+    Settle,
     /// End the fabric.
     Stop,
 }
@@ -335,6 +337,7 @@ impl Supervisor {
         let order = match request {
             Some(Request::Reboot(name)) => Order::Boot(name),
             Some(Request::Kill(name)) => Order::Kill(name),
+            Some(Request::Settle) => Order::Settle,
             // Exit instead of responding.
             Some(Request::Stop) => return Ok(false),
             None => {

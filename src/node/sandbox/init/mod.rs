@@ -170,6 +170,18 @@ fn start_sshd() -> Option<(i32, Instant)> {
     child.ok().map(|child| (child.id() as i32, Instant::now()))
 }
 
+/// Ends the shells and scripts that were started from the host, so that none goes on after its
+/// `reboot`. Their parents are outside the node, and so have no PID in it.
+fn hang_up_sessions() {
+    let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
+    for pid in entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()) {
+        let status = sys::read_proc(pid, "status").unwrap_or_default();
+        if pid != 1 && status.lines().any(|line| line == "PPid:\t0") {
+            let _ = kill(Pid::from_raw(pid), Signal::SIGHUP);
+        }
+    }
+}
+
 /// Ends every other process of the node.
 fn end_all() {
     let everyone = Pid::from_raw(-1);
@@ -255,6 +267,8 @@ impl Init {
     fn begin_shutdown(&mut self, reboot: bool) {
         if self.shutdown.is_none() {
             self.shutdown = Some((Instant::now() + SHUTDOWN_LIMIT, reboot));
+            let _ = fs::write(crate::paths::SHUTDOWN_MARKER, "");
+            hang_up_sessions();
             self.manager.stop_all();
         }
     }
