@@ -52,6 +52,7 @@ mod lab_submissions;
 mod name_server;
 mod node_tools;
 mod node_units;
+mod node_users;
 mod node_words;
 mod one_file;
 mod panics;

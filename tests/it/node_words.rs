@@ -65,6 +65,7 @@ fn ssh_brings_all_of_the_output_however_late_the_input_ends() {
     let printed = bash(
         &fabric,
         "exec 3<>/dev/tcp/etcd2/22; echo '{\"user\":\"root\",\"command\":\"head -c 150000 /dev/zero\",\
+         \"key\":\"'$(cat /run/kubedrill/ssh.key)'\",\
          \"tty\":false,\"term\":\"\",\"columns\":80,\"rows\":24}' >&3; sleep 1; printf 'e\\0\\0\\0\\0' >&3; \
          sleep 0.3; cat <&3 | tr -cd '\\0' | wc -c",
     );

@@ -76,6 +76,7 @@ fn run_enter(args: &[OsString]) -> ExitCode {
         Some("network") => enter::enter_network(&args[2..]),
         Some("exec") => enter::exec_request(&args[2..]),
         Some("sshd") => ssh::serve(),
+        Some("sudo") => sudo::broker::serve(),
         _ => {
             eprintln!("sandbox-enter is an internal command of kubedrill");
             return ExitCode::FAILURE;

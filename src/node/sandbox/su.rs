@@ -39,6 +39,11 @@ pub(crate) fn run(args: &[OsString]) -> ExitCode {
         );
         return ExitCode::FAILURE;
     };
+    if !nix::unistd::geteuid().is_root() {
+        eprintln!("su: Authentication failure");
+        eprintln!("su: kubedrill does not support passwords; use `sudo su`");
+        return ExitCode::FAILURE;
+    }
     let (status, text) = enter::execute(&plan(options, user));
     eprintln!("su: {text}");
     ExitCode::from(status)

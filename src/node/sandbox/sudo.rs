@@ -1,5 +1,10 @@
-//! The applet `sudo`. Every shell on a node is already root, so it only reproduces the environment
-//! handling, user switching and messages of sudo(8).
+//! The applet `sudo`. For root, it only reproduces the environment handling, user switching and
+//! messages of sudo(8). A node has no set-user-ID programs, so other users ask init ([`broker`]),
+//! which applies the [`sudoers`] files.
+
+pub(crate) mod broker;
+mod policy;
+mod sudoers;
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -7,6 +12,22 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use crate::enter::{self, DEFAULT_PATH, Plan, User};
+
+/// Debian's `/etc/sudoers`.
+pub(crate) const SUDOERS: &str = "\
+# kubedrill's sudo never asks for a password. Add your own rules in /etc/sudoers.d.
+Defaults\tenv_reset
+Defaults\tmail_badpass
+Defaults\tsecure_path=\"/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\"
+Defaults\tuse_pty
+
+root\tALL=(ALL:ALL) ALL
+
+# Allow members of group sudo to execute any command
+%sudo\tALL=(ALL:ALL) ALL
+
+@includedir /etc/sudoers.d
+";
 
 const USAGE: &str = "usage: sudo -h | -K | -k | -V\n\
 usage: sudo -v [-ABkNnS]\n\
@@ -22,9 +43,36 @@ struct Options {
     set_home: bool,
     directory: Option<PathBuf>,
     variables: Vec<(String, String)>,
+    /// The names in `--preserve-env=`.
+    preserved: Vec<String>,
     command: Vec<String>,
     /// `-v`, `-k`, `-K`, `-l`, `-V`, `-h` without a command.
     only: Option<char>,
+}
+
+/// Who called `sudo`.
+struct Caller {
+    name: String,
+    uid: u32,
+    gid: u32,
+    env: Vec<(String, String)>,
+    cwd: PathBuf,
+}
+
+impl Caller {
+    fn this_process() -> Self {
+        let text = |text: OsString| text.to_string_lossy().into_owned();
+        let uid = nix::unistd::getuid().as_raw();
+        Self {
+            name: User::find(&uid.to_string()).map_or_else(|_| uid.to_string(), |user| user.name),
+            uid,
+            gid: nix::unistd::getgid().as_raw(),
+            env: std::env::vars_os()
+                .map(|(name, value)| (text(name), text(value)))
+                .collect(),
+            cwd: std::env::current_dir().unwrap_or_else(|_| PathBuf::from("/")),
+        }
+    }
 }
 
 /// The applet.
@@ -43,13 +91,15 @@ pub(crate) fn run(args: &[OsString]) -> ExitCode {
     };
     match options.only {
         Some('V') => {
-            println!("Sudo for kubedrill nodes, where you are already root");
+            println!("Sudo for kubedrill nodes");
             return ExitCode::SUCCESS;
         }
         Some('h') => {
             println!("sudo - execute a command as another user\n\n{USAGE}");
             return ExitCode::SUCCESS;
         }
+        Some('k' | 'K') => return ExitCode::SUCCESS,
+        _ if !nix::unistd::geteuid().is_root() => return broker::ask(words),
         Some('l') => {
             println!("User root may run the following commands on this host:\n    (ALL : ALL) ALL");
             return ExitCode::SUCCESS;
@@ -64,7 +114,7 @@ pub(crate) fn run(args: &[OsString]) -> ExitCode {
         eprintln!("sudo: error initializing audit plugin sudoers_audit");
         return ExitCode::FAILURE;
     };
-    let plan = plan(&options, user);
+    let plan = plan(&options, &Caller::this_process(), user);
     let program = plan.argv[0].clone();
     let (status, text) = enter::execute(&plan);
     if status == 127 {
@@ -109,10 +159,9 @@ fn parse(words: &[String]) -> Result<Options, String> {
             "--version" => options.only = Some('V'),
             long if long.starts_with("--user=") => options.user = Some(long[7..].to_owned()),
             long if long.starts_with("--preserve-env=") => {
-                let names = long[15..].split(',');
-                options.variables.extend(
-                    names.filter_map(|name| Some((name.to_owned(), std::env::var(name).ok()?))),
-                );
+                options
+                    .preserved
+                    .extend(long[15..].split(',').map(str::to_owned));
             }
             long if long.starts_with("--") => {
                 return Err(format!("sudo: unrecognized option '{long}'\n{USAGE}"));
@@ -126,7 +175,7 @@ fn parse(words: &[String]) -> Result<Options, String> {
                         'E' => options.keep_env = true,
                         'H' => options.set_home = true,
                         'n' | 'S' | 'A' | 'B' | 'P' | 'N' => {}
-                        'b' | 'g' => {
+                        'b' | 'e' | 'g' | 'R' | 'U' => {
                             return Err(format!("sudo: kubedrill does not support -{letter}"));
                         }
                         'v' | 'k' | 'K' | 'l' | 'V' | 'h' => options.only = Some(letter),
@@ -178,22 +227,18 @@ fn is_variable(name: &str) -> bool {
         && bytes.all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
 }
 
-fn plan(options: &Options, user: User) -> Plan {
+fn plan(options: &Options, caller: &Caller, user: User) -> Plan {
     let mut env: BTreeMap<String, String> = BTreeMap::new();
-    let keep = |name: &str| {
+    let keep = |name: &str, value: &str| {
+        let is_harmless =
+            matches!(name, "TERM" | "COLORTERM" | "LANG" | "LANGUAGE") || name.starts_with("LC_");
         options.keep_env
-            || matches!(
-                name,
-                "TERM" | "COLORTERM" | "DISPLAY" | "LANG" | "LANGUAGE" | "LS_COLORS"
-            )
-            || name.starts_with("LC_")
+            || matches!(name, "DISPLAY" | "LS_COLORS")
+            // A path would choose the files that the command loads.
+            || is_harmless && !value.contains(['/', '%'])
     };
-    for (name, value) in std::env::vars() {
-        if keep(&name) {
-            env.insert(name, value);
-        }
-    }
-    let invoker = std::env::var("USER").unwrap_or_else(|_| "root".to_owned());
+    let kept = caller.env.iter().filter(|(name, value)| keep(name, value));
+    env.extend(kept.cloned());
     let shell_command = if options.command.is_empty() {
         user.shell.clone()
     } else {
@@ -207,13 +252,17 @@ fn plan(options: &Options, user: User) -> Plan {
     }
     env.insert("PATH".to_owned(), DEFAULT_PATH.to_owned());
     env.insert("SUDO_COMMAND".to_owned(), shell_command);
-    env.insert("SUDO_USER".to_owned(), invoker);
-    env.insert("SUDO_UID".to_owned(), nix::unistd::getuid().to_string());
-    env.insert("SUDO_GID".to_owned(), nix::unistd::getgid().to_string());
+    env.insert("SUDO_USER".to_owned(), caller.name.clone());
+    env.insert("SUDO_UID".to_owned(), caller.uid.to_string());
+    env.insert("SUDO_GID".to_owned(), caller.gid.to_string());
+    let preserved = caller
+        .env
+        .iter()
+        .filter(|(name, _)| options.preserved.contains(name));
+    env.extend(preserved.cloned());
     env.extend(options.variables.iter().cloned());
 
-    let here = std::env::current_dir().unwrap_or_else(|_| PathBuf::from("/"));
-    let mut cwd = options.directory.clone().unwrap_or(here);
+    let mut cwd = options.directory.as_ref().unwrap_or(&caller.cwd).clone();
     let (argv, program) = if options.login || options.shell {
         let shell = user.shell.clone();
         let base = shell.rsplit('/').next().unwrap_or("sh").to_owned();
@@ -296,7 +345,11 @@ mod tests {
     #[test]
     fn a_login_shell_gets_one_escaped_line() {
         let user = User::find("0").expect("root");
-        let plan = plan(&parsed("-i A=b etcdctl --x=https://h:1 get a*"), user);
+        let plan = plan(
+            &parsed("-i A=b etcdctl --x=https://h:1 get a*"),
+            &Caller::this_process(),
+            user,
+        );
         assert_eq!(
             plan.argv[1..],
             ["-c", r"etcdctl --x\=https\:\/\/h\:1 get a\*"]

@@ -273,6 +273,11 @@ pub(crate) fn execute(plan: &Plan) -> (u8, String) {
     execute_as_is(plan)
 }
 
+/// Runs the program on a new pseudo-terminal, which it connects to the standard streams.
+pub(crate) fn run_on_terminal(plan: &Plan) -> Result<u8> {
+    relay::run(plan, true, None, None, None)
+}
+
 fn change_directory(plan: &Plan) -> std::result::Result<(), String> {
     let cwd = if plan.cwd.as_os_str().is_empty() {
         Path::new("/")

@@ -54,6 +54,7 @@ struct Inside<'a> {
     link: Link,
     netlink: Netlink,
     nodes: Vec<Node>,
+    ssh_key: String,
 }
 
 /// The process's main function. Returns when the supervisor is gone or the start fails.
@@ -70,6 +71,7 @@ pub(super) fn run(spec: &FabricSpec, ids: &IdMap, has_cgroup: bool, link: Link) 
             ids,
             cgroup: has_cgroup.then(mount_cgroup).transpose()?,
             nodes: nodes.collect(),
+            ssh_key: node::random_id()?,
             netlink,
             link: link.try_clone()?,
         };
@@ -274,6 +276,7 @@ impl Inside<'_> {
                 stage: Path::new(STAGE),
                 has_users: self.ids.has_users(),
                 max_processes: self.spec.max_processes,
+                ssh_key: &self.ssh_key,
             };
             let channel = OwnedFd::from(theirs);
             let error = node::become_node(&plan, &channel);

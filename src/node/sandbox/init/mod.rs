@@ -32,6 +32,7 @@ use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
 
 use crate::error::{Context as _, Error, Result};
+use crate::sudo::broker;
 use crate::sys;
 use manager::Manager;
 use protocol::CONTROL_SOCKET;
@@ -63,6 +64,8 @@ struct Init {
     shutdown: Option<(Instant, bool)>,
     /// The process that listens for `ssh`.
     sshd: Option<(i32, Instant)>,
+    /// Where ordinary users ask for `sudo`.
+    sudo: UnixListener,
 }
 
 /// Enables a unit of the specification, before init runs.
@@ -139,6 +142,7 @@ fn serve() -> Result<u8> {
         waiters: Vec::new(),
         shutdown: None,
         sshd: start_sshd(),
+        sudo: broker::listen().context("listen for sudo")?,
     };
     init.manager.start_enabled();
     if let Ok(fd) = sys::inherited(READY_FD) {
@@ -209,6 +213,7 @@ impl Init {
             PollFd::new(signals.as_fd(), PollFlags::POLLIN),
             PollFd::new(listener.as_fd(), PollFlags::POLLIN),
             PollFd::new(notify.as_fd(), PollFlags::POLLIN),
+            PollFd::new(self.sudo.as_fd(), PollFlags::POLLIN),
         ];
         let pipes = self.manager.pipes.iter();
         fds.extend(pipes.map(|pipe| PollFd::new(pipe.file.as_fd(), PollFlags::POLLIN)));
@@ -218,8 +223,11 @@ impl Init {
         }
         let ready: Vec<bool> = fds.iter().map(|fd| fd.any().unwrap_or(false)).collect();
         drop(fds);
-        for index in (3..ready.len()).rev().filter(|index| ready[*index]) {
-            self.manager.pump(index - 3);
+        for index in (4..ready.len()).rev().filter(|index| ready[*index]) {
+            self.manager.pump(index - 4);
+        }
+        if ready[3] {
+            broker::accept(&self.sudo);
         }
         if ready[2] {
             self.hear_services(notify);

@@ -86,6 +86,12 @@ pub(super) fn copy_from_host(etc: &OwnedFd) {
             };
             lines.insert(0, root.to_owned());
         }
+        if name == "group" && !lines.iter().any(|line| line.starts_with("sudo:")) {
+            // Debian's is 27, which other systems use for something else.
+            let is_free = |gid: &u32| !lines.iter().any(|line| line.ends_with(&format!(":{gid}:")));
+            let gid = (27..1000).find(is_free);
+            lines.extend(gid.map(|gid| format!("sudo:x:{gid}:")));
+        }
         let _ = fs::write(own.join(name), lines.join("\n") + "\n");
         // Nobody has a password, but tools such as useradd need the shadow files.
         let shadow = lines

@@ -11,11 +11,12 @@ use crate::error::{Context as _, Error, Result};
 use crate::spec::File;
 
 /// Directories of a node with their modes.
-const DIRECTORIES: [(&str, u32); 25] = [
+const DIRECTORIES: [(&str, u32); 26] = [
     ("/etc", 0o755),
     ("/etc/apt/keyrings", 0o755),
     ("/etc/apt/sources.list.d", 0o755),
     ("/etc/modules-load.d", 0o755),
+    ("/etc/sudoers.d", 0o755),
     ("/etc/sysctl.d", 0o755),
     ("/etc/systemd/system", 0o755),
     ("/var/lib", 0o755),
@@ -71,6 +72,7 @@ pub(super) fn write_all(plan: &Plan<'_>, first_boot: bool) -> Result<()> {
             symlink(target, link).with_context(|| format!("link {link}"))?;
         }
     }
+    put(&File::new(crate::ssh::KEY, plan.ssh_key).mode(0o600))?;
     let node = plan.node;
     if first_boot {
         put(&File::new("/etc/hostname", format!("{}\n", node.name)))?;
@@ -84,9 +86,10 @@ pub(super) fn write_all(plan: &Plan<'_>, first_boot: bool) -> Result<()> {
             "/etc/nsswitch.conf",
             "passwd: files\ngroup: files\nhosts: files dns\n",
         ))?;
-        put(&File::new("/etc/machine-id", format!("{}\n", machine_id()?)).mode(0o444))?;
+        put(&File::new("/etc/machine-id", format!("{}\n", random_id()?)).mode(0o444))?;
         put(&File::new("/root/.bashrc", BASHRC))?;
         put(&File::new("/root/.profile", PROFILE))?;
+        put(&File::new("/etc/sudoers", crate::sudo::SUDOERS).mode(0o440))?;
         for account in &node.users {
             etc::add_user(account).with_context(|| format!("add the user {}", account.name))?;
         }
@@ -203,10 +206,11 @@ pub(super) fn put(file: &File) -> Result<()> {
     fs::rename(&temporary, &file.path).with_context(what)
 }
 
-fn machine_id() -> Result<String> {
+/// 128 random bits, in hexadecimal.
+pub(crate) fn random_id() -> Result<String> {
     let mut bytes = [0u8; 16];
     fs::File::open("/dev/urandom")
         .and_then(|mut random| random.read_exact(&mut bytes))
-        .context("create a machine id")?;
+        .context("read random bytes")?;
     Ok(bytes.iter().map(|byte| format!("{byte:02x}")).collect())
 }

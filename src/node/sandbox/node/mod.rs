@@ -22,6 +22,7 @@ use crate::paths::{LIBRARY, PROGRAM};
 use crate::spec::{NodeSpec, Subnet};
 use crate::{cgroup, sys};
 
+pub(crate) use files::random_id;
 pub(crate) use mounts::{
     bind, ensure_dir, ensure_target, open_path, overlay_with, path_of, remount_bind,
 };
@@ -40,6 +41,8 @@ pub(crate) struct Plan<'a> {
     pub(crate) has_users: bool,
     /// The process limit across all users of all nodes.
     pub(crate) max_processes: u64,
+    /// The same on all nodes; see [`crate::ssh::KEY`].
+    pub(crate) ssh_key: &'a str,
 }
 
 /// Host paths, opened before `pivot_root` makes them unreachable.

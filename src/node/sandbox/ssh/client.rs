@@ -9,8 +9,10 @@ use std::thread;
 
 use nix::sys::signal::{SigSet, Signal};
 
-use super::{ERROR, EXIT, Hello, INPUT, INPUT_END, OUTPUT, PORT, WINDOW, read_frame, write_frame};
-use crate::enter::{RawMode, window_size};
+use super::{
+    ERROR, EXIT, Hello, INPUT, INPUT_END, KEY, OUTPUT, PORT, WINDOW, read_frame, write_frame,
+};
+use crate::enter::{RawMode, User, window_size};
 
 const USAGE: &str = "usage: ssh [-qTt] [-i identity_file] [-l login_name] [-o option] [-p port]\n           destination [command [argument ...]]";
 
@@ -150,7 +152,8 @@ fn talk(options: &Options) -> Result<u8, String> {
     }
     let (columns, rows) = window_size().unwrap_or((80, 24));
     let hello = Hello {
-        user: options.user.clone().unwrap_or_else(|| "root".to_owned()),
+        user: options.user.clone().unwrap_or_else(own_name),
+        key: std::fs::read_to_string(KEY).ok(),
         command: (!options.command.is_empty()).then(|| options.command.join(" ")),
         tty,
         term: std::env::var("TERM").unwrap_or_else(|_| "xterm".to_owned()),
@@ -187,6 +190,11 @@ fn talk(options: &Options) -> Result<u8, String> {
         eprintln!("Connection to {host} closed.");
     }
     Ok(code)
+}
+
+fn own_name() -> String {
+    let uid = nix::unistd::getuid().to_string();
+    User::find(&uid).map_or(uid, |user| user.name)
 }
 
 fn send_input(stream: Arc<TcpStream>, lock: Arc<Mutex<()>>) {

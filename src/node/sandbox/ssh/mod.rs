@@ -1,6 +1,6 @@
-//! `ssh` between nodes. It needs no password, because the network is private to the lab and
-//! everyone on it is root. This is not the SSH protocol: the client sends one line of JSON that
-//! says what to run, followed by frames.
+//! `ssh` between nodes. Root has a key for all accounts on all nodes, and nobody else can log in.
+//! This is not the SSH protocol: the client sends one line of JSON that says what to run, followed
+//! by frames.
 
 mod client;
 mod copy;
@@ -18,10 +18,15 @@ pub(crate) use server::serve;
 /// Where every node listens.
 const PORT: u16 = 22;
 
+/// The lab's secret, which only root can read. Without it, any user or Pod could log in as root.
+pub(crate) const KEY: &str = "/run/kubedrill/ssh.key";
+
 /// The client's opening message.
 #[derive(Debug, Serialize, Deserialize)]
 struct Hello {
     user: String,
+    /// The contents of [`KEY`], if the client can read it.
+    key: Option<String>,
     /// A command for the user's shell; `None` starts a login shell.
     command: Option<String>,
     tty: bool,

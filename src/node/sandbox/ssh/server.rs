@@ -14,7 +14,9 @@ use nix::sched::CloneFlags;
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 
-use super::{ERROR, EXIT, Hello, INPUT, INPUT_END, OUTPUT, PORT, WINDOW, read_frame, write_frame};
+use super::{
+    ERROR, EXIT, Hello, INPUT, INPUT_END, KEY, OUTPUT, PORT, WINDOW, read_frame, write_frame,
+};
 use crate::enter::{self, Request, Target, User};
 use crate::error::{Context as _, Error, Result};
 use crate::spec::Exec;
@@ -40,6 +42,9 @@ pub(crate) fn serve() -> Result<u8> {
             if let Err(error) = connection(stream.try_clone()) {
                 let _ = write_frame(&stream, ERROR, format!("{error}\r\n").as_bytes());
                 let _ = write_frame(&stream, EXIT, &255u32.to_be_bytes());
+                // Closing with unread input would reset the connection, and lose the message.
+                let _ = stream.set_read_timeout(Some(CLOSING));
+                let _ = std::io::copy(&mut &stream, &mut std::io::sink());
             }
             std::process::exit(0);
         }
@@ -116,12 +121,20 @@ fn code(status: ExitStatus) -> u32 {
 }
 
 fn command(hello: &Hello) -> Result<(Command, Option<UnixStream>)> {
-    let user = User::find(&hello.user).map_err(|_| {
+    let has_key = std::fs::read_to_string(KEY).is_ok_and(|key| hello.key == Some(key));
+    let user = User::find(&hello.user).ok().filter(|_| has_key);
+    let user = user.ok_or_else(|| {
         // An unknown user gets the same error as a wrong key.
         let host = nix::unistd::gethostname().unwrap_or_default();
         let (name, host) = (&hello.user, host.to_string_lossy());
+        let hint = match hello.key {
+            Some(_) => "",
+            None => {
+                "\r\nssh: in a lab, only root has a key and there are no passwords; use `sudo ssh`"
+            }
+        };
         Error::Spec(format!(
-            "{name}@{host}: Permission denied (publickey,password)."
+            "{name}@{host}: Permission denied (publickey,password).{hint}"
         ))
     })?;
     let mut exec = match &hello.command {
