@@ -31,6 +31,7 @@ mod etcd_start;
 mod etcdctl_side_by_side;
 mod image_applets;
 mod image_commands;
+mod image_hostile;
 mod ingress_gateway;
 mod iproute;
 mod kube_flags;

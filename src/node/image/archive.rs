@@ -1,24 +1,43 @@
 //! Loads tar archives in OCI layout or in the older format of `docker save`. Members are read in
 //! place, so their names never reach the file system.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::{self, Read, Seek as _, SeekFrom};
+use std::io::{self, Read, Seek as _, SeekFrom, Write as _};
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
 use crate::error::{Error, Result, at};
-use crate::import::Blobs;
+use crate::files::check_room;
+use crate::import::{Blobs, Import};
 use crate::layer::{self, clean};
 use crate::oci::{self, Descriptor, Hashing, Image, Manifest};
 use crate::reference::Reference;
-use crate::store::Store;
+use crate::store::{Store, add_name};
+
+/// Far more than `docker save` writes. Their names are kept in memory.
+const MAX_MEMBERS: usize = 20_000;
+const MAX_NAMES: usize = 256;
 
 struct Archive {
     file: File,
     /// The offset and size of each regular file.
     members: BTreeMap<PathBuf, (u64, u64)>,
+    /// The members that [`Archive::copy`] has stored, by their offset.
+    copied: RefCell<BTreeMap<u64, Descriptor>>,
+}
+
+/// Writes what is read through it to a file.
+struct Copying<'a>(&'a mut dyn Read, &'a File);
+
+impl Read for Copying<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.0.read(buffer)?;
+        self.1.write_all(&buffer[..count])?;
+        Ok(count)
+    }
 }
 
 /// An index or manifest, and its name if it has one.
@@ -44,7 +63,7 @@ impl Store {
                 "--name needs an archive with only one image".into(),
             ));
         }
-        let mut imported = Vec::new();
+        let (mut import, mut imported) = (Import::new(self, archive), Vec::new());
         for (top, name) in &listed {
             let unnamed =
                 || Error::invalid_name("the image has no name; set one with --name".into());
@@ -59,29 +78,37 @@ impl Store {
                     top.digest
                 )));
             }
-            imported.push((reference, &top.digest, self.import(archive, top)?));
+            imported.push((reference, &top.digest, import.image(top)?));
         }
-        let mut images: Vec<Image> = Vec::new();
-        for (reference, origin, manifest) in imported {
-            let image = self.tag(&reference, origin, &manifest)?;
-            images.retain(|other| other.id != image.id);
-            images.push(image);
+        let mut ids = Vec::new();
+        for (_, _, manifest) in &imported {
+            ids.push(self.manifest(manifest)?.config.digest.to_string());
         }
+        self.edit(&|entries| {
+            for (reference, origin, manifest) in &imported {
+                add_name(entries, reference, origin, manifest);
+            }
+        })?;
+        let mut images = self.list()?;
+        images.retain(|image| ids.contains(&image.id));
         Ok(images)
     }
 }
 
 impl Archive {
     fn read(input: File, store: &Store) -> Result<Self> {
-        // The list of images may come last, so this needs a copy that can seek.
-        let mut file = store.temporary()?.into_file();
-        io::copy(
-            &mut layer::decompress(input)?.take(layer::MAX_BYTES),
-            &mut file,
-        )?;
-        file.rewind()?;
-        let (mut members, mut links) = (BTreeMap::new(), Vec::new());
-        let scanned = layer::for_each_entry(&mut file, &mut |entry| {
+        // The list of images may come last, so this needs a copy that can seek. It is made while
+        // scanning, so that nothing is written after the first mistake.
+        let file = store.temporary()?.into_file();
+        let mut input = layer::decompress(input)?.take(layer::MAX_BYTES);
+        let (mut members, mut links, mut refusal) = (BTreeMap::new(), Vec::new(), None);
+        let mut count = 0;
+        let scanned = layer::for_each_entry(&mut Copying(&mut input, &file), &mut |entry| {
+            count += 1;
+            if let Err(error) = admit(entry, count, &file) {
+                refusal = Some(error);
+                return Err(io::ErrorKind::InvalidData.into());
+            }
             let path = clean(&entry.path()?);
             match entry.link_name()? {
                 // Docker stores a repeated layer as a link.
@@ -93,11 +120,21 @@ impl Archive {
             }
             Ok(())
         });
-        scanned.map_err(|_| Error::other("not a tar archive, or a truncated one"))?;
+        scanned.map_err(|error| match refusal {
+            Some(refusal) => refusal,
+            None if error.raw_os_error().is_some() => error.into(),
+            None => Error::other("not a tar archive, or a truncated one"),
+        })?;
+        // Read the padding, so that the writer of a pipe doesn't fail.
+        io::copy(&mut input.take(1 << 20), &mut io::sink())?;
         for (target, link) in links {
             members.extend(members.get(&target).map(|place| (link, *place)));
         }
-        Ok(Self { file, members })
+        Ok(Self {
+            file,
+            members,
+            copied: RefCell::default(),
+        })
     }
 
     /// Only one member can be read at a time.
@@ -121,6 +158,7 @@ impl Archive {
                 let standard = annotation(oci::NAME).filter(|name| name.contains([':', '/']));
                 let name = annotation("io.containerd.image.name").or(standard);
                 images.push((Descriptor::parse(item)?, name.map(String::from)));
+                check_names(&images)?;
             }
             return Ok(images);
         }
@@ -128,7 +166,7 @@ impl Archive {
             Error::other("not an image archive: it has neither index.json nor manifest.json")
         })?;
         for item in oci::list(&oci::read_json(&mut list)?) {
-            let layers = oci::list(&item["Layers"]).iter();
+            let layers = oci::layers(&item["Layers"])?.iter();
             let manifest = Manifest {
                 config: self.copy(&item["Config"], oci::CONFIG, store)?,
                 layers: layers
@@ -143,6 +181,7 @@ impl Archive {
                         .map(|tag| (top.clone(), Some(oci::text(tag).into()))),
                 ),
             }
+            check_names(&images)?;
         }
         Ok(images)
     }
@@ -151,14 +190,49 @@ impl Archive {
     fn copy(&self, name: &Value, media_type: &str, store: &Store) -> Result<Descriptor> {
         let member = || self.member(oci::text(name));
         let is_gzip = oci::read_document(&mut member()?.take(2))? == oci::GZIP_MAGIC;
+        let media_type = format!("{media_type}{}", if is_gzip { "+gzip" } else { "" });
+        let (size_bytes, offset) = (member()?.limit(), (&self.file).stream_position()?);
+        if let Some(blob) = self.copied.borrow().get(&offset) {
+            return Ok(Descriptor {
+                media_type,
+                ..blob.clone()
+            });
+        }
         let blob = Descriptor {
-            media_type: format!("{media_type}{}", if is_gzip { "+gzip" } else { "" }),
-            size_bytes: member()?.limit(),
+            media_type,
+            size_bytes,
             digest: Hashing::new(&mut member()?).finish()?,
         };
         store.put(&blob, &mut member()?)?;
+        self.copied.borrow_mut().insert(offset, blob.clone());
         Ok(blob)
     }
+}
+
+/// Checks the header of member number `count`, before its contents are written to `copy`.
+fn admit(entry: &layer::Entry<'_, '_>, count: usize, copy: &File) -> Result<()> {
+    if count > MAX_MEMBERS {
+        return Err(Error::other(format!(
+            "the archive has more than {MAX_MEMBERS} files"
+        )));
+    }
+    // Its holes would count against no limit.
+    if entry.header().entry_type().is_gnu_sparse() {
+        return Err(Error::other("sparse files are not supported"));
+    }
+    if entry.raw_file_position().saturating_add(entry.size()) > layer::MAX_BYTES {
+        return Err(layer::too_large().into());
+    }
+    Ok(check_room(copy, entry.size())?)
+}
+
+fn check_names(images: &[Listed]) -> Result<()> {
+    if images.len() > MAX_NAMES {
+        return Err(Error::other(format!(
+            "the archive has more than {MAX_NAMES} images and tags"
+        )));
+    }
+    Ok(())
 }
 
 impl Blobs for Archive {

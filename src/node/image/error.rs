@@ -16,7 +16,7 @@ pub enum ErrorKind {
     Other,
 }
 
-/// Displays as the complete message.
+/// Displays as one line that is safe for a terminal.
 #[derive(Debug)]
 pub struct Error {
     pub kind: ErrorKind,
@@ -73,14 +73,25 @@ pub(crate) fn at<'a>(operation: &'a str, path: &'a Path) -> impl Fn(io::Error) -
 
 impl From<io::Error> for Error {
     fn from(error: io::Error) -> Self {
-        // The tar reader quotes bytes from the archive.
-        Self::other(go::errno(&error).replace(char::is_control, "?"))
+        Self::other(go::errno(&error))
     }
 }
 
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.message)
+        const MAX_END_CHARS: usize = 1000;
+        // Messages quote archives, registries and arguments. The cause is at the end.
+        let letters: Vec<char> = self.message.chars().collect();
+        let shown = match letters.len().checked_sub(MAX_END_CHARS) {
+            Some(tail) if tail > MAX_END_CHARS => {
+                [&letters[..MAX_END_CHARS], &['…'], &letters[tail..]].concat()
+            }
+            _ => letters,
+        };
+        shown.into_iter().try_for_each(|letter| match letter {
+            '"' | '\'' | '\\' => write!(f, "{letter}"),
+            _ => write!(f, "{}", letter.escape_debug()),
+        })
     }
 }
 

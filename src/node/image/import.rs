@@ -1,5 +1,6 @@
 //! Copies an image into a store from any source of blobs, none of which is trusted.
 
+use std::collections::BTreeSet;
 use std::io::Read;
 
 use serde_json::Value;
@@ -10,6 +11,8 @@ use crate::oci::{self, Descriptor, Manifest};
 use crate::store::Store;
 
 const MAX_INDEX_DEPTH: usize = 4;
+/// The limit for all documents of an archive together. Parsed, they can be 16 times as large.
+const MAX_DOCUMENTS_BYTES: u64 = 16 << 20;
 
 /// A registry, an archive or another store.
 pub(crate) trait Blobs {
@@ -22,14 +25,40 @@ impl Blobs for Store {
     }
 }
 
+/// Copies images from one source. It remembers what it has done, because a small archive can refer
+/// to a large blob any number of times.
+pub(crate) struct Import<'a> {
+    store: &'a Store,
+    source: &'a dyn Blobs,
+    /// The digests and sizes of the blobs that are known to be intact.
+    fetched: BTreeSet<(String, u64)>,
+    documents_bytes: u64,
+}
+
 impl Store {
-    /// Copies what this platform needs of an index or manifest, and returns the manifest.
+    /// See [`Import::image`].
     pub(crate) fn import(&self, source: &dyn Blobs, top: &Descriptor) -> Result<Descriptor> {
+        Import::new(self, source).image(top)
+    }
+}
+
+impl<'a> Import<'a> {
+    pub fn new(store: &'a Store, source: &'a dyn Blobs) -> Self {
+        Self {
+            store,
+            source,
+            fetched: BTreeSet::new(),
+            documents_bytes: 0,
+        }
+    }
+
+    /// Copies what this platform needs of an index or manifest, and returns the manifest.
+    pub fn image(&mut self, top: &Descriptor) -> Result<Descriptor> {
         let mut current = top.clone();
         for _ in 0..MAX_INDEX_DEPTH {
-            let document = self.fetch_document(source, &current)?;
+            let document = self.fetch_document(&current)?;
             let Some(choices) = document["manifests"].as_array() else {
-                self.import_manifest(source, &Manifest::parse(&document)?)?;
+                self.import_manifest(&Manifest::parse(&document)?)?;
                 return Ok(current);
             };
             let native = choices.iter().find(|choice| is_native(&choice["platform"]));
@@ -39,7 +68,7 @@ impl Store {
         Err(Error::other("image indexes are nested too deeply"))
     }
 
-    fn import_manifest(&self, source: &dyn Blobs, manifest: &Manifest) -> Result<()> {
+    fn import_manifest(&mut self, manifest: &Manifest) -> Result<()> {
         let kind = &manifest.config.media_type;
         if kind != oci::CONFIG && kind != "application/vnd.docker.container.image.v1+json" {
             return Err(Error::other(format!(
@@ -53,7 +82,7 @@ impl Store {
                 MAX_BYTES >> 30
             )));
         }
-        let spec = self.fetch_document(source, &manifest.config)?;
+        let spec = self.fetch_document(&manifest.config)?;
         if !is_native(&spec) {
             return Err(wrong_platform());
         }
@@ -77,25 +106,35 @@ impl Store {
         manifest
             .layers
             .iter()
-            .try_for_each(|layer| self.fetch(source, layer))
+            .try_for_each(|layer| self.fetch(layer))
     }
 
-    fn fetch(&self, source: &dyn Blobs, blob: &Descriptor) -> Result<()> {
-        if self.has(blob) {
+    fn fetch(&mut self, blob: &Descriptor) -> Result<()> {
+        let is_new = self
+            .fetched
+            .insert((blob.digest.to_string(), blob.size_bytes));
+        if !is_new || self.store.has(blob) {
             return Ok(());
         }
-        self.put(blob, &mut source.open(blob)?)
+        self.store.put(blob, &mut self.source.open(blob)?)
     }
 
-    fn fetch_document(&self, source: &dyn Blobs, blob: &Descriptor) -> Result<Value> {
+    fn fetch_document(&mut self, blob: &Descriptor) -> Result<Value> {
         if blob.size_bytes > oci::MAX_DOCUMENT_BYTES {
             return Err(Error::other(format!(
                 "rejecting {} byte manifest",
                 blob.size_bytes
             )));
         }
-        self.fetch(source, blob)?;
-        self.document(blob)
+        self.documents_bytes += blob.size_bytes;
+        if self.documents_bytes > MAX_DOCUMENTS_BYTES {
+            return Err(Error::other(format!(
+                "the manifests and configurations are larger than {} MiB",
+                MAX_DOCUMENTS_BYTES >> 20
+            )));
+        }
+        self.fetch(blob)?;
+        self.store.document(blob)
     }
 }
 

@@ -70,7 +70,7 @@ pub(crate) fn for_each_entry(
     Ok(())
 }
 
-fn too_large() -> io::Error {
+pub(crate) fn too_large() -> io::Error {
     io::Error::other("the image exceeds the limit of 16 GiB or a million files")
 }
 

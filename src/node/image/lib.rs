@@ -8,6 +8,7 @@
 mod archive;
 pub mod catalog;
 mod error;
+mod files;
 mod import;
 mod layer;
 mod oci;

@@ -18,6 +18,10 @@ pub(crate) const NAME: &str = "org.opencontainers.image.ref.name";
 pub(crate) const RECIPE_LABEL: &str = "io.kubedrill.recipe";
 /// The limit for JSON documents, which are read into memory.
 pub(crate) const MAX_DOCUMENT_BYTES: u64 = 4 << 20;
+/// As in RFC 6838. Media types are copied into the store's index, which must not fill up.
+pub(crate) const MAX_MEDIA_TYPE_BYTES: usize = 255;
+/// Docker allows 127.
+const MAX_LAYERS: usize = 256;
 pub(crate) const GZIP_MAGIC: &[u8] = b"\x1f\x8b";
 
 /// This machine's architecture, as Go names it.
@@ -42,6 +46,11 @@ impl Digest {
             Some(("sha256", _)) | None => "invalid checksum digest format",
             Some(_) => "unsupported digest algorithm",
         }))
+    }
+
+    /// The digest after which a blob or a tree is named; `None` for any other name.
+    pub fn of_file(name: &std::ffi::OsStr) -> Option<Self> {
+        Self::parse(&format!("sha256:{}", name.to_str()?)).ok()
     }
 
     pub fn of(bytes: &[u8]) -> Self {
@@ -101,6 +110,9 @@ impl Descriptor {
 
     pub fn parse(value: &Value) -> Result<Self> {
         let size = value["size"].as_u64();
+        if text(&value["mediaType"]).len() > MAX_MEDIA_TYPE_BYTES {
+            return Err(Error::other("invalid media type"));
+        }
         Ok(Self {
             media_type: text(&value["mediaType"]).into(),
             digest: Digest::parse(text(&value["digest"]))?,
@@ -126,7 +138,7 @@ impl Manifest {
                 "only manifests of schema version 2 are supported",
             ));
         }
-        let layers = list(&value["layers"]).iter().map(Descriptor::parse);
+        let layers = layers(&value["layers"])?.iter().map(Descriptor::parse);
         Ok(Self {
             config: Descriptor::parse(&value["config"])?,
             layers: layers.collect::<Result<_>>()?,
@@ -227,6 +239,11 @@ pub(crate) fn text(value: &Value) -> &str {
 
 pub(crate) fn list(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
+}
+
+pub(crate) fn layers(value: &Value) -> Result<&[Value]> {
+    let layers = Some(list(value)).filter(|layers| layers.len() <= MAX_LAYERS);
+    layers.ok_or_else(|| Error::other(format!("the image has more than {MAX_LAYERS} layers")))
 }
 
 pub(crate) fn read_document(reader: &mut dyn Read) -> Result<Vec<u8>> {

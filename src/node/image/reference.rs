@@ -44,6 +44,11 @@ impl Reference {
             ("index.docker.io", path) => ("docker.io", path),
             other => other,
         };
+        if registry.len() + path.len() >= 255 {
+            return Err(invalid(
+                "repository name must not be more than 255 characters".into(),
+            ));
+        }
         let is_official = registry == "docker.io" && !path.contains('/');
         Ok(Self {
             registry: registry.into(),

@@ -3,26 +3,36 @@
 //! Everything is written in `ingest/` and then renamed, and an image is named only once all its
 //! blobs are there. Every operation holds a shared lock on the directory; garbage is collected
 //! under the exclusive lock, whenever that happens to be free after a change.
+//!
+//! A directory is changed only if it carries the store's marker. Even then, files that the store
+//! wouldn't have named that way are left alone.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{self, Read, Write as _};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use nix::fcntl::{Flock, FlockArg};
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 
 use crate::error::{Error, Result, at};
+use crate::files::{self, create_readable, lock};
 use crate::oci::{self, Descriptor, Digest, Hashing, Image, Manifest};
 use crate::reference::Reference;
 
 const BLOBS: &str = "blobs/sha256";
+const MARKER: &str = "kubedrill-store";
+/// How the names of the store's files in `ingest/` begin.
+pub(crate) const TEMPORARY: &str = "kubedrill-";
 
 /// A directory of images. It is created by the first change.
 #[derive(Debug, Clone)]
 pub struct Store {
     pub(crate) dir: PathBuf,
+    lock_timeout: Duration,
 }
 
 /// A full name, with either a tag or a digest, and its manifest.
@@ -31,14 +41,20 @@ pub(crate) struct Entry {
     pub manifest: Descriptor,
 }
 
-pub(crate) fn lock(path: &Path, mode: FlockArg) -> Result<Flock<File>> {
-    let file = File::open(path).map_err(at("open", path))?;
-    Flock::lock(file, mode).map_err(|(_, errno)| at("lock", path)(errno.into()))
-}
-
 impl Store {
     pub fn new(dir: impl Into<PathBuf>) -> Self {
-        Self { dir: dir.into() }
+        Self {
+            dir: dir.into(),
+            lock_timeout: Duration::MAX,
+        }
+    }
+
+    /// Gives up on a lock after this time. Any node can hold those of the user's store.
+    pub fn with_lock_timeout(self, lock_timeout: Duration) -> Self {
+        Self {
+            lock_timeout,
+            ..self
+        }
     }
 
     /// Creates the empty directory if it is missing, so that it can be mounted.
@@ -51,15 +67,18 @@ impl Store {
     pub fn list(&self) -> Result<Vec<Image>> {
         let _lease = self.lease()?;
         let mut images: Vec<Image> = Vec::new();
+        let mut positions = BTreeMap::new();
         for entry in self.entries()? {
-            let Ok(image) = self.image(&entry.manifest) else {
-                continue;
-            };
-            let index = images.iter().position(|known| known.id == image.id);
-            let index = index.unwrap_or_else(|| {
-                images.push(image);
-                images.len() - 1
+            let position = positions.entry(entry.manifest.digest.to_string());
+            let position = position.or_insert_with(|| {
+                let image = self.image(&entry.manifest).ok()?;
+                let known = images.iter().position(|known| known.id == image.id);
+                Some(known.unwrap_or_else(|| {
+                    images.push(image);
+                    images.len() - 1
+                }))
             });
+            let Some(index) = *position else { continue };
             match entry.name.contains('@') {
                 true => images[index].repo_digests.push(entry.name),
                 false => images[index].repo_tags.push(entry.name),
@@ -103,39 +122,77 @@ impl Store {
     pub(crate) fn lease(&self) -> Result<Option<Flock<File>>> {
         self.dir
             .exists()
-            .then(|| lock(&self.dir, FlockArg::LockShared))
+            .then(|| lock(&self.dir, FlockArg::LockSharedNonblock, self.lock_timeout))
             .transpose()
     }
 
     /// Runs anything that writes, and cleans up after it.
     pub(crate) fn change<T>(&self, work: impl FnOnce() -> Result<T>) -> Result<T> {
-        for dir in ["", "blobs", BLOBS, "ingest"].map(|name| self.dir.join(name)) {
-            create_readable(&dir)?;
-        }
+        self.claim()?;
         let result = self.lease().and_then(|_lease| work());
         // If the store is busy, a later change does it.
         let _ = self.collect_garbage();
         result
     }
 
+    /// Creates the marker and the directories, unless another program's files are in their way.
+    fn claim(&self) -> Result<()> {
+        create_readable(&self.dir)?;
+        let foreign = |name: &str| {
+            let path = self.dir.join(name);
+            Error::other(format!(
+                "{} was not created by kubedrill; move it away",
+                path.display()
+            ))
+        };
+        let exists = |name: &&str| self.dir.join(name).symlink_metadata().is_ok();
+        // Looked for before the marker, since another process may be creating both.
+        let taken = ["blobs", "ingest", "trees", "index.json", "oci-layout"]
+            .into_iter()
+            .find(exists);
+        if !exists(&MARKER) {
+            if let Some(name) = taken {
+                return Err(foreign(name));
+            }
+            let marker = self.dir.join(MARKER);
+            if let Err(error) = File::create_new(&marker)
+                && !exists(&MARKER)
+            {
+                return Err(at("create", &marker)(error));
+            }
+        }
+        let dirs = ["blobs", BLOBS, "ingest", "trees"];
+        if let Some(link) = dirs.iter().find(|name| self.dir.join(name).is_symlink()) {
+            return Err(foreign(link));
+        }
+        (dirs[..3].iter()).try_for_each(|name| create_readable(&self.dir.join(name)))
+    }
+
     fn collect_garbage(&self) -> Result<()> {
-        let _alone = lock(&self.dir, FlockArg::LockExclusiveNonblock)?;
-        for leftover in fs::read_dir(self.ingest())? {
-            crate::layer::remove(&leftover?.path())?;
+        let _alone = lock(&self.dir, FlockArg::LockExclusiveNonblock, Duration::ZERO)?;
+        for leftover in fs::read_dir(self.ingest())?.flatten() {
+            if leftover
+                .file_name()
+                .to_string_lossy()
+                .starts_with(TEMPORARY)
+            {
+                crate::layer::remove(&leftover.path())?;
+            }
         }
-        let mut used = Vec::new();
+        let mut used = BTreeSet::new();
+        let mut manifests = BTreeSet::new();
         for entry in self.entries()? {
-            used.push(self.blob(&entry.manifest.digest));
-            used.extend(
-                self.manifest(&entry.manifest)?
-                    .blobs()
-                    .map(|blob| self.blob(&blob.digest)),
-            );
+            if manifests.insert(self.blob(&entry.manifest.digest)) {
+                let manifest = self.manifest(&entry.manifest)?;
+                used.extend(manifest.blobs().map(|blob| self.blob(&blob.digest)));
+            }
         }
-        for blob in fs::read_dir(self.dir.join(BLOBS))? {
-            let path = blob?.path();
-            if !used.contains(&path) {
-                fs::remove_file(path)?;
+        used.append(&mut manifests);
+        for blob in fs::read_dir(self.dir.join(BLOBS))?.flatten() {
+            let is_ours =
+                Digest::of_file(&blob.file_name()).is_some() && blob.file_type()?.is_file();
+            if is_ours && !used.contains(&blob.path()) {
+                fs::remove_file(blob.path())?;
             }
         }
         Ok(())
@@ -151,21 +208,24 @@ impl Store {
 
     pub(crate) fn open_blob(&self, blob: &Descriptor) -> Result<File> {
         let path = self.blob(&blob.digest);
-        File::open(&path).map_err(at("open", &path))
+        files::open(&path).map_err(at("open", &path))
     }
 
     /// Whether the blob is there and intact. Blobs aren't synced, so a power cut can damage them.
     pub(crate) fn has(&self, blob: &Descriptor) -> bool {
         self.open_blob(blob).is_ok_and(|mut file| {
-            Hashing::new(&mut file)
-                .finish()
-                .is_ok_and(|digest| digest == blob.digest)
+            file.metadata()
+                .is_ok_and(|found| found.len() == blob.size_bytes)
+                && Hashing::new(&mut file)
+                    .finish()
+                    .is_ok_and(|digest| digest == blob.digest)
         })
     }
 
     /// Stores a blob if its size and digest are as described.
     pub(crate) fn put(&self, blob: &Descriptor, reader: &mut dyn Read) -> Result<()> {
         let mut file = self.temporary()?;
+        files::check_room(file.as_file(), blob.size_bytes)?;
         let mut limited = reader.take(blob.size_bytes.saturating_add(1));
         let mut hashing = Hashing::new(&mut limited);
         let copied = io::copy(&mut hashing, file.as_file_mut());
@@ -198,7 +258,7 @@ impl Store {
     }
 
     pub(crate) fn temporary(&self) -> Result<NamedTempFile> {
-        Ok(NamedTempFile::new_in(self.ingest())?)
+        Ok(NamedTempFile::with_prefix_in(TEMPORARY, self.ingest())?)
     }
 
     pub(crate) fn document(&self, blob: &Descriptor) -> Result<Value> {
@@ -216,14 +276,17 @@ impl Store {
 
     pub(crate) fn entries(&self) -> Result<Vec<Entry>> {
         let path = self.dir.join("index.json");
-        let mut file = match File::open(&path) {
+        let mut file = match files::open(&path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
             other => other.map_err(at("open", &path))?,
         };
         let entry = |item: &Value| {
-            let name = oci::text(&item["annotations"][oci::NAME]).into();
+            let name = oci::text(&item["annotations"][oci::NAME]);
+            if !name.bytes().all(|byte| byte.is_ascii_graphic()) {
+                return Err(Error::other(format!("invalid name {name:?}")));
+            }
             Ok(Entry {
-                name,
+                name: name.into(),
                 manifest: Descriptor::parse(item)?,
             })
         };
@@ -240,23 +303,17 @@ impl Store {
         manifest: &Descriptor,
     ) -> Result<Image> {
         let image = self.image(manifest)?;
-        self.edit(&|entries| {
-            for name in [name.to_string(), format!("{}@{origin}", name.repository())] {
-                match entries.iter_mut().find(|entry| entry.name == name) {
-                    Some(entry) => entry.manifest = manifest.clone(),
-                    None => entries.push(Entry {
-                        name,
-                        manifest: manifest.clone(),
-                    }),
-                }
-            }
-        })?;
+        self.edit(&|entries| add_name(entries, name, origin, manifest))?;
         Ok(self.find(&image.id)?.unwrap_or(image))
     }
 
-    fn edit(&self, change: &dyn Fn(&mut Vec<Entry>)) -> Result<()> {
+    pub(crate) fn edit(&self, change: &dyn Fn(&mut Vec<Entry>)) -> Result<()> {
         // The index is replaced, so it can't carry the lock itself.
-        let _writer = lock(&self.dir.join(BLOBS), FlockArg::LockExclusive)?;
+        let _writer = lock(
+            &self.dir.join(BLOBS),
+            FlockArg::LockExclusiveNonblock,
+            self.lock_timeout,
+        )?;
         let mut entries = self.entries()?;
         change(&mut entries);
         let mut manifests = Vec::new();
@@ -277,7 +334,8 @@ impl Store {
         if bytes.len() as u64 > oci::MAX_DOCUMENT_BYTES {
             return Err(Error::other("the image store's index is full"));
         }
-        if fs::read(&path).is_ok_and(|old| old == bytes) {
+        let old = files::open(&path).ok();
+        if old.is_some_and(|mut old| oci::read_document(&mut old).is_ok_and(|old| old == bytes)) {
             return Ok(());
         }
         let mut file = self.temporary()?;
@@ -287,13 +345,22 @@ impl Store {
     }
 }
 
-/// Creates a missing directory so that nodes can read it, whatever the umask.
-fn create_readable(dir: &Path) -> Result<()> {
-    if !dir.exists() {
-        fs::create_dir_all(dir).map_err(at("mkdir", dir))?;
-        crate::layer::chmod(dir, 0o755)?;
+/// See [`Store::tag`].
+pub(crate) fn add_name(
+    entries: &mut Vec<Entry>,
+    name: &Reference,
+    origin: &Digest,
+    manifest: &Descriptor,
+) {
+    for name in [name.to_string(), format!("{}@{origin}", name.repository())] {
+        match entries.iter_mut().find(|entry| entry.name == name) {
+            Some(entry) => entry.manifest = manifest.clone(),
+            None => entries.push(Entry {
+                name,
+                manifest: manifest.clone(),
+            }),
+        }
     }
-    Ok(())
 }
 
 fn has_name(image: &Image, name: &String) -> bool {

@@ -4,14 +4,16 @@ use std::fs;
 use std::io::Read as _;
 use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use nix::fcntl::FlockArg;
 use tempfile::TempDir;
 
 use crate::error::{Error, Result, at};
+use crate::files::lock;
 use crate::layer::{self, Tree};
 use crate::oci::{self, Descriptor, Digest, Hashing, Image};
-use crate::store::{Store, lock};
+use crate::store::{Store, TEMPORARY};
 
 impl Store {
     /// The image's root file system, which the first call unpacks. Don't modify it. Files whose
@@ -35,7 +37,9 @@ impl Store {
             .collect();
         let images = self.list()?;
         for tree in trees {
-            let id = format!("sha256:{}", tree.file_name().display());
+            let Some(id) = Digest::of_file(&tree.file_name()).map(|id| id.to_string()) else {
+                continue;
+            };
             if !in_use.contains(&id) && images.iter().all(|image| image.id != id) {
                 // Renamed first, so that a half-deleted tree is never used.
                 self.change(|| {
@@ -78,7 +82,7 @@ impl Store {
 
     /// Private like `trees/`, because images contain set-ID programs.
     fn scratch(&self) -> Result<TempDir> {
-        let dir = TempDir::new_in(self.ingest())?;
+        let dir = TempDir::with_prefix_in(TEMPORARY, self.ingest())?;
         layer::chmod(dir.path(), 0o700)?;
         Ok(dir)
     }
@@ -88,16 +92,17 @@ impl Store {
             .filter_map(|entry| self.manifest(&entry.manifest).ok())
             .find(|manifest| manifest.config.digest == *id)
             .ok_or_else(|| Error::not_found(&format!("image \"{id}\"")))?;
-        let _builder = lock(&self.blob(id), FlockArg::LockExclusive)?;
+        let _builder = lock(&self.blob(id), FlockArg::LockExclusive, Duration::ZERO)?;
         if path.exists() {
             return Ok(());
         }
         let (spec, scratch) = (self.document(&manifest.config)?, self.scratch()?);
         let root = scratch.path().join("tree");
         let mut tree = Tree::create(&root)?;
+        let mut left_bytes = layer::MAX_BYTES;
         for (index, blob) in manifest.layers.iter().enumerate() {
             let expected = Digest::parse(oci::text(&spec["rootfs"]["diff_ids"][index]))?;
-            let applied = self.apply(blob, &mut tree);
+            let applied = self.apply(blob, &mut tree, &mut left_bytes);
             let actual = applied
                 .map_err(|error| error.context(&format!("failed to extract layer {expected}")))?;
             // Otherwise one image could supply the files for another image's ID.
@@ -119,11 +124,16 @@ impl Store {
         }
     }
 
-    /// Returns the digest of the uncompressed layer.
-    fn apply(&self, blob: &Descriptor, tree: &mut Tree) -> Result<Digest> {
-        let mut stream = layer::decompress(self.open_blob(blob)?)?.take(layer::MAX_BYTES);
+    /// Returns the digest of the uncompressed layer, whose size it deducts from `left_bytes`.
+    fn apply(&self, blob: &Descriptor, tree: &mut Tree, left_bytes: &mut u64) -> Result<Digest> {
+        let mut stream = layer::decompress(self.open_blob(blob)?)?.take(*left_bytes);
         let mut hashing = Hashing::new(&mut stream);
         tree.apply(&mut hashing)?;
-        Ok(hashing.finish()?)
+        let digest = hashing.finish()?;
+        *left_bytes = stream.limit();
+        if *left_bytes == 0 {
+            return Err(layer::too_large().into());
+        }
+        Ok(digest)
     }
 }

@@ -1,19 +1,28 @@
 //! `image`: manages the user's container images.
 
-use std::io::{self, IsTerminal as _};
+use std::io::{self, BufRead as _, IsTerminal as _, Read as _};
 use std::path::Path;
+use std::time::Duration;
 
 use image::{ErrorKind, Image, Sources, Store};
 
 use crate::error::{Error, status};
 use crate::{args, page::Page, stage};
 
+const LOCK_TIMEOUT: Duration = Duration::from_secs(20);
+const MAX_PASSWORD_BYTES: u64 = 64 << 10;
+
 pub fn run(command: args::Image) -> Result<u8, Error> {
-    let store = Store::new(stage::home()?.join("images"));
+    let store = Store::new(stage::home()?.join("images")).with_lock_timeout(LOCK_TIMEOUT);
     match command {
         args::Image::Pull { names, user } => pull(&store, &names, user)?,
         args::Image::Load { file, name } => {
             let is_stdin = file == Path::new("-");
+            if is_stdin && io::stdin().is_terminal() {
+                return Err(Error::Usage(
+                    "with `-`, pipe the archive to standard input".into(),
+                ));
+            }
             let file = if is_stdin { "/dev/stdin".into() } else { file };
             for image in store.load(&file, name.as_deref()).map_err(failure)? {
                 report("Loaded", &image);
@@ -52,7 +61,7 @@ fn pull(store: &Store, names: &[String], user: Option<String>) -> Result<(), Err
         ..Sources::default()
     };
     for name in names {
-        eprintln!("Pulling {name}...");
+        eprintln!("Pulling {}...", name.escape_debug());
         report("Pulled", &store.pull(name, &sources).map_err(failure)?);
     }
     Ok(())
@@ -61,7 +70,7 @@ fn pull(store: &Store, names: &[String], user: Option<String>) -> Result<(), Err
 fn password() -> Result<String, Error> {
     // A terminal would echo it.
     let piped = Some(io::stdin()).filter(|input| !input.is_terminal());
-    let line = piped.and_then(|input| input.lines().next()?.ok());
+    let line = piped.and_then(|input| input.lock().take(MAX_PASSWORD_BYTES).lines().next()?.ok());
     line.ok_or_else(|| Error::Usage("with --user, pipe the password to standard input".into()))
 }
 
@@ -70,7 +79,8 @@ fn remove(store: &Store, names: &[String]) -> Result<(), Error> {
     for name in names {
         if store.find(name).map_err(failure)?.is_none() {
             return Err(Error::Usage(format!(
-                "no such image: {name}; `kubedrill image list` shows the images"
+                "no such image: {}; `kubedrill image list` shows the images",
+                name.escape_debug()
             )));
         }
     }

@@ -32,7 +32,7 @@ impl<'a> Registry<'a> {
         mirror: Option<&str>,
         credentials: Option<&(String, String)>,
     ) -> Result<Self> {
-        let base = match (mirror, reference.registry.as_str()) {
+        let base: String = match (mirror, reference.registry.as_str()) {
             (Some(mirror), _) => mirror.trim_end_matches('/').into(),
             (None, "docker.io") => format!("https://registry-1.{}", reference.registry),
             (None, host) => format!("https://{host}"),
@@ -45,8 +45,8 @@ impl<'a> Registry<'a> {
         });
         Ok(Self {
             reference,
+            transport: Transport::new(&parse_url(&base)?)?,
             base,
-            transport: Transport::new()?,
             basic,
             authorization: RefCell::default(),
         })
@@ -73,6 +73,7 @@ impl<'a> Registry<'a> {
         let mut response = self.request(&Method::GET, &url, &name)?;
         let bytes = oci::read_document(&mut response)?;
         let media_type = response.header("content-type").split(';').next();
+        let media_type = media_type.filter(|text| text.len() <= oci::MAX_MEDIA_TYPE_BYTES);
         let mut top = Descriptor::of(media_type.unwrap_or_default(), &bytes);
         top.digest = pinned.unwrap_or(top.digest);
         Ok((top, bytes))

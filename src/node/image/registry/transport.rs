@@ -3,7 +3,7 @@
 use std::cell::OnceCell;
 use std::io::{self, Cursor, Read};
 use std::net::IpAddr;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use http::{Method, Request, Uri};
 use net::http::{Body, Incoming, Pool};
@@ -13,14 +13,18 @@ use tokio::runtime::{Builder, Runtime};
 use crate::error::{Error, Result};
 use crate::oci;
 
-/// How long a server may send nothing.
+/// How long a server may take for a response's head, and for each [`PROGRESS_BYTES`] of its body.
 const STALL_TIMEOUT: Duration = Duration::from_secs(60);
+const PROGRESS_BYTES: usize = 64 << 10;
 const DOCKER_TYPES: &str = "application/vnd.docker.distribution.manifest.v2+json, \
                             application/vnd.docker.distribution.manifest.list.v2+json";
 
 pub(super) struct Transport {
     runtime: Runtime,
     tls: OnceCell<tls::ClientConfig>,
+    /// Whether the user named a registry on this machine, or one without TLS. Others must not send
+    /// us to a server without a valid certificate, such as the user's own services.
+    is_insecure: bool,
 }
 
 /// Reads as its body.
@@ -30,6 +34,9 @@ pub(super) struct Response<'a> {
     /// Whether a redirect led to another scheme, host or port.
     pub is_foreign: bool,
     chunk: Cursor<Vec<u8>>,
+    /// The bytes that have arrived, and the time spent waiting for them, since the last progress.
+    received_bytes: usize,
+    waited: Duration,
 }
 
 pub(super) fn is_loopback(uri: &Uri) -> bool {
@@ -65,10 +72,11 @@ fn address(uri: &Uri) -> String {
 }
 
 impl Transport {
-    pub fn new() -> Result<Self> {
+    pub fn new(registry: &Uri) -> Result<Self> {
         Ok(Self {
             runtime: Builder::new_current_thread().enable_all().build()?,
             tls: OnceCell::new(),
+            is_insecure: is_loopback(registry) || registry.scheme_str() == Some("http"),
         })
     }
 
@@ -81,6 +89,11 @@ impl Transport {
     ) -> Result<Response<'_>> {
         let mut uri = parse_url(url)?;
         let home = origin(&uri);
+        if !self.is_insecure && uri.scheme_str() != Some("https") {
+            return Err(Error::other(format!(
+                "refusing to contact {home} without TLS"
+            )));
+        }
         for _ in 0..10 {
             let is_foreign = origin(&uri) != home;
             let verb = if method == Method::HEAD {
@@ -96,6 +109,8 @@ impl Transport {
                 inner,
                 is_foreign,
                 chunk: Cursor::default(),
+                received_bytes: 0,
+                waited: Duration::ZERO,
             };
             if !response.inner.status().is_redirection() {
                 return Ok(response);
@@ -122,10 +137,12 @@ impl Transport {
         authorization: Option<&str>,
     ) -> io::Result<http::Response<Incoming>> {
         let system = || tls::client(tls::Trust::Roots(tls::Roots::system()), None);
-        let tls = (uri.scheme_str() == Some("https")).then(|| match is_loopback(uri) {
-            // As containerd and Docker do.
-            true => tls::client(tls::Trust::Any, None),
-            false => self.tls.get_or_init(system).clone(),
+        let tls = (uri.scheme_str() == Some("https")).then(|| {
+            match self.is_insecure && is_loopback(uri) {
+                // As containerd and Docker do.
+                true => tls::client(tls::Trust::Any, None),
+                false => self.tls.get_or_init(system).clone(),
+            }
         });
         let mut request = Request::builder()
             .method(method)
@@ -146,16 +163,22 @@ impl Transport {
             request = request.header("authorization", authorization);
         }
         let request = request.body(Body::empty()).map_err(io::Error::other)?;
-        self.wait(Pool::new(Dialer::tcp(&address(uri), tls)).send(request))
+        self.wait(
+            Pool::new(Dialer::tcp(&address(uri), tls)).send(request),
+            Duration::ZERO,
+        )
     }
 
-    fn wait<T>(&self, future: BoxFuture<'_, net::Result<T>>) -> io::Result<T> {
+    /// `waited` is the part of the timeout that is already used up.
+    fn wait<T>(&self, future: BoxFuture<'_, net::Result<T>>, waited: Duration) -> io::Result<T> {
+        let timeout = || io::Error::other("i/o timeout");
+        let left = STALL_TIMEOUT.checked_sub(waited).ok_or_else(timeout)?;
         match self
             .runtime
-            .block_on(async { tokio::time::timeout(STALL_TIMEOUT, future).await })
+            .block_on(async { tokio::time::timeout(left, future).await })
         {
             Ok(result) => result.map_err(|error| io::Error::other(error.to_string())),
-            Err(_) => Err(io::Error::other("i/o timeout")),
+            Err(_) => Err(timeout()),
         }
     }
 }
@@ -173,14 +196,51 @@ impl Response<'_> {
 impl Read for Response<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         while self.chunk.position() == self.chunk.get_ref().len() as u64 {
-            match self
-                .transport
-                .wait(Box::pin(net::http::chunk(self.inner.body_mut())))?
-            {
-                Some(chunk) => self.chunk = Cursor::new(chunk.into()),
-                None => break,
+            let (start, next) = (Instant::now(), net::http::chunk(self.inner.body_mut()));
+            let Some(chunk) = self.transport.wait(Box::pin(next), self.waited)? else {
+                break;
+            };
+            self.waited += start.elapsed();
+            self.received_bytes += chunk.len();
+            if self.received_bytes >= PROGRESS_BYTES {
+                (self.received_bytes, self.waited) = (0, Duration::ZERO);
             }
+            self.chunk = Cursor::new(chunk.into());
         }
         self.chunk.read(buffer)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write as _;
+    use std::net::TcpListener;
+
+    use super::*;
+
+    #[test]
+    fn a_remote_registry_cannot_point_to_local_services() {
+        let remote = Transport::new(&parse_url("https://registry.example").unwrap()).unwrap();
+        let sent = remote.send(&Method::GET, "http://127.0.0.1:1/token", None);
+        assert!(sent.err().unwrap().to_string().contains("without TLS"));
+    }
+
+    #[test]
+    fn a_trickle_is_a_stall() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}/", listener.local_addr().unwrap());
+        std::thread::spawn(move || {
+            let (mut stream, _) = listener.accept().unwrap();
+            assert!(stream.read(&mut [0; 4096]).unwrap() > 0);
+            stream.write_all(b"HTTP/1.1 200 OK\r\n\r\n").unwrap();
+            while stream.write_all(b" ").is_ok() {
+                std::thread::sleep(Duration::from_millis(10));
+            }
+        });
+        let transport = Transport::new(&parse_url(&url).unwrap()).unwrap();
+        let mut response = transport.send(&Method::GET, &url, None).unwrap();
+        response.waited = STALL_TIMEOUT - Duration::from_millis(200);
+        let error = io::copy(&mut response, &mut io::sink()).unwrap_err();
+        assert_eq!(error.to_string(), "i/o timeout");
     }
 }

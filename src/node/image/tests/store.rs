@@ -1,3 +1,5 @@
+use std::time::Duration;
+
 use super::*;
 use crate::Sources;
 
@@ -44,7 +46,7 @@ fn loading_again_repairs_damage_and_removes_leftovers() {
     let (_dir, store) = new_store();
     let sample = Sample::new("a=1");
     sample.load(&store, "web").unwrap();
-    fs::create_dir_all(store.ingest().join("killed/tree")).unwrap();
+    fs::create_dir_all(store.ingest().join("kubedrill-killed/tree")).unwrap();
     for (blob, _) in &sample.0 {
         fs::write(store.blob(&blob.digest), "").unwrap();
     }
@@ -104,7 +106,7 @@ fn the_users_images_come_before_recipes() {
         .with_index(oci::architecture())
         .load(&user, "nginx")
         .unwrap();
-    let _hostile = crate::store::lock(&user.dir, nix::fcntl::FlockArg::LockExclusive).unwrap();
+    let _hostile = hold_lock(&user.dir);
     let sources = Sources {
         shared: Some(user),
         recipes: true,
@@ -130,5 +132,20 @@ fn an_oversized_image_is_refused_before_its_layers_are_read() {
         let config = sample.0[2].0.clone();
         sample.add(oci::MANIFEST, oci::Manifest { config, layers }.to_bytes());
         assert_fails(sample.load(&store, "web"), "larger than 16 GiB");
+    }
+}
+
+fn hold_lock(dir: &Path) -> impl Drop + use<> {
+    crate::files::lock(dir, nix::fcntl::FlockArg::LockExclusive, Duration::ZERO).unwrap()
+}
+
+#[test]
+fn a_lock_that_is_never_released_is_reported() {
+    let (_dir, store) = new_store();
+    Sample::new("a").load(&store, "web").unwrap();
+    let store = store.with_lock_timeout(Duration::ZERO);
+    for held in ["", "blobs/sha256"] {
+        let _hostile = hold_lock(&store.dir.join(held));
+        assert_fails(store.remove("web"), "is locked by another process");
     }
 }
