@@ -15,7 +15,7 @@ use std::{fs, io};
 use notify::Watcher as _;
 use serde_json::{Value, json};
 
-use crate::support::{Ended, Home, PATIENCE, Running, run};
+use crate::support::{Ended, Home, PATIENCE, Running, program, run};
 
 /// The contents of every canary. As TOML it is an error, which `lint` would quote.
 const SECRET: &str = "CANARY-SECRET = oops\n";
@@ -295,6 +295,10 @@ fn hostile_titles() -> Vec<(String, &'static str)> {
             "larger than 256 KiB",
         ),
         ("[".repeat(100_000), "invalid TOML"),
+        (
+            format!("{{{}=", ["a"; 78].join(".")).repeat(78) + "1" + &"}".repeat(78),
+            "nested too deeply",
+        ),
     ]
 }
 
@@ -309,10 +313,42 @@ fn hostile_text_is_an_error_and_list_still_works() {
         assert!(ended.stderr.contains(error), "{title:.99}: {ended:?}");
     }
     user.write(&format!("labs/{ESCAPE}/lab.toml"), &lab("mine"));
+    // Small to download, but slow to read.
+    let large = user.write("large.toml", &(lab("large") + &"# filler\n".repeat(28_000)));
+    for index in 0..2000 {
+        let dir = user.path(&format!("labs/large-{index}"));
+        fs::create_dir(&dir).expect("a directory");
+        fs::hard_link(&large, dir.join("lab.toml")).expect("a link");
+    }
     let fifo = user.path("labs/order.toml");
     assert!(run(Command::new("mkfifo").arg(fifo), "").status == 0);
     for args in [&["list"][..], &["list", "--format=json"], &[]] {
-        user.run(args, "").expect(0);
+        let ended = user.run(args, "").expect(0);
+        assert!(ended.stderr.contains("too many labs"), "{}", ended.stderr);
+    }
+}
+
+/// An ordinary user's files belong to a node's root, who could reopen any that it holds.
+#[test]
+fn nodes_never_hold_redirected_files() {
+    let user = User::new();
+    user.write("labs/mine/lab.toml", &lab("mine"));
+    user.write("labs/packs/trial.toml", &pack("trial", "mine"));
+    user.write(
+        "script.sh",
+        "for fd in 0 1 2; do echo holds $(readlink /proc/$$/fd/$fd); done",
+    );
+    for line in ["start mine --discard", "exam trial"] {
+        let mut bash = Command::new("bash");
+        user.outer.set_up(bash.args([
+            "-c",
+            &format!("\"$0\" {line} <script.sh >out.log 2>err.log"),
+        ]));
+        bash.arg(program()).current_dir(&user.home);
+        run(&mut bash, "").expect(1);
+        let log = fs::read_to_string(user.path("out.log")).expect("a log");
+        assert_eq!(log.matches("holds pipe:").count(), 2, "{log}");
+        assert_eq!(log.matches(" (deleted)").count(), 1, "{log}");
     }
 }
 
@@ -351,12 +387,18 @@ fn saved_state_can_say_anything() {
     user.run(&["start", "mine"], "hint one; touch /root/done")
         .expect(0);
     user.run(&["exam", "trial"], "touch /root/done").expect(0);
+    let result = |kind: &str| {
+        let mut files =
+            fs::read_dir(user.path(STATE).join("progress").join(kind)).expect("results");
+        let name = files.next().expect("a result").expect("a file").file_name();
+        format!("progress/{kind}/{}", name.display())
+    };
     let texts = [ESCAPE.to_owned(), "../../../..".into(), "a".repeat(70_000)];
     let report = ["exam", "trial", "--report"];
     for (file, commands) in [
         ("sessions/mine/session.json", [&["list"][..], &[]]),
-        ("progress/labs/mine.json", [&["list"], &[]]),
-        ("progress/exams/trial.json", [&["list"], &[]]),
+        (&result("labs"), [&["list"], &[]]),
+        (&result("exams"), [&["list"], &[]]),
         (
             "exams/reports/trial.json",
             [&report, &["exam", "trial", "--report=mine"]],
@@ -443,6 +485,7 @@ fn a_lab_cannot_control_the_terminal() {
             "start mine --discard <script.sh",
             "before-after\r\nno terminal",
         ),
+        ("start mine --discard <script.sh 2>&1 | cat", "before-after"),
         ("verify mine", "before-after"),
         ("start fails", "be\\u001b]52"),
     ] {

@@ -194,7 +194,8 @@ fn home_with_small_lab() -> Home {
 fn write_lab(home: &Home, dir: &str, wanted_file: &str) {
     let id = dir.rsplit('/').next().expect("a name");
     let text = format!(
-        "[lab]\nid = {id:?}\ntitle = \"A lab\"\n[cluster]\ncontrol_planes = 0\nspare = 1\n\
+        "[lab]\nid = {id:?}\ntitle = \"A lab\"\ncompetencies = [\"storage/volumes\"]\n\
+         [cluster]\ncontrol_planes = 0\nspare = 1\n\
          [[task]]\nid = \"one\"\ntext = \"Do it.\"\n[[task.check]]\nfile = {wanted_file:?}\n"
     );
     fs::create_dir_all(home.path().join(dir)).expect("a directory");
@@ -283,6 +284,33 @@ fn a_saved_result_is_reused_only_for_what_was_graded() {
 }
 
 #[test]
+fn a_resumed_run_belongs_to_the_lab_and_the_pack_that_set_it_up() {
+    let home = home_with_small_lab();
+    run(&mut home.kubedrill(["start", "small"]), "").expect(1);
+    write_lab(&home, "labs/small", "/etc/hostname");
+    let resumed = run(&mut home.kubedrill(["start", "small", "--resume"]), "").expect(0);
+    assert!(
+        resumed.stdout.contains("Note: another version of the lab"),
+        "{resumed:?}"
+    );
+
+    let pack = "[pack]\nid = \"trial\"\ntitle = \"An exam\"\n\
+                [[item]]\nlab = \"small\"\nweight = 100\ncompetency = \"storage/volumes\"\n";
+    write_lab(&home, "other/small", "/root/done");
+    for dir in ["labs/packs", "other/packs"].map(|dir| home.path().join(dir)) {
+        fs::create_dir(&dir).expect("a directory");
+        fs::write(dir.join("trial.toml"), pack).expect("written");
+    }
+    let mut terminal = Running::on_a_terminal(&home, &["exam", "labs/packs/trial.toml"]);
+    terminal.await_text("root@");
+    terminal.say("exit\n");
+    terminal.wait();
+    let resume = |pack| run(&mut home.kubedrill(["exam", "--resume", pack]), "");
+    resume("other/packs/trial.toml").expect(2);
+    resume("labs/packs/trial.toml").expect(0);
+}
+
+#[test]
 fn the_current_directory_cannot_replace_a_lab() {
     let home = home_with_small_lab();
     for dir in ["labs/install-etcdctl", "install-etcdctl"] {
@@ -302,6 +330,11 @@ fn the_current_directory_cannot_replace_a_lab() {
         resumed.stderr.contains("belongs to another lab"),
         "{resumed:?}"
     );
+    without_labs(&["start", "labs/install-etcdctl", "--discard"]).expect(0);
+    let listed = without_labs(&["list"]).expect(0);
+    assert!(!listed.stdout.contains(" solved "), "{listed:?}");
+    let mut mistyped = home.kubedrill(["grade", "install-etcdctl", "--submission=a.sh"]);
+    run(mistyped.env("KUBEDRILL_LABS", "nowhere"), "").expect(2);
     let refused = without_labs(&["grade", "small", "--submission=a.sh"]).expect(2);
     assert!(refused.stderr.contains("give its path"), "{refused:?}");
 }
@@ -316,7 +349,6 @@ fn links_and_special_files_are_not_run_and_cost_nobody_else_a_grade() {
     run(bash.args(["-ec", setup]).current_dir(home.path()), "").expect(0);
     let cases = [
         ("link", "it is a symbolic link"),
-        ("dir/right.sh", "dir is a symbolic link"),
         ("zero", "it is a symbolic link"),
         ("fifo", "not a regular file"),
         ("private", "not a regular file"),
@@ -324,6 +356,10 @@ fn links_and_special_files_are_not_run_and_cost_nobody_else_a_grade() {
         ("private/right.sh", ""),
     ];
     let flags = cases.map(|(file, _)| format!("--submission={file}"));
+    let (results, _) = grade(&home, "labs/small --submission=dir/right.sh");
+    let trouble = results[0]["trouble"].as_str().expect("a text");
+    assert!(trouble.starts_with("dir is a symbolic link"), "{results}");
+    assert!(results[0]["report"].is_null() && results[0]["provenance"]["sha256"].is_string());
     let (results, _) = grade(&home, &format!("labs/small {}", flags.join(" ")));
     for (index, (file, reason)) in cases.iter().enumerate() {
         let report = &results[index]["report"];

@@ -1,6 +1,7 @@
 //! Finds labs and exam packs by name or path.
 
 use std::{
+    collections::BTreeSet,
     env, fs,
     path::{Path, PathBuf},
 };
@@ -15,6 +16,20 @@ fn trusted_shelves() -> Vec<PathBuf> {
     let chosen = env::var_os("KUBEDRILL_LABS").map(PathBuf::from);
     let shelves = chosen.into_iter().chain([standard::SHELF.into()]);
     shelves.filter(|shelf| standard::is_dir(shelf)).collect()
+}
+
+/// Checks `$KUBEDRILL_LABS`, so that a typing mistake doesn't select a built-in lab instead.
+///
+/// # Errors
+/// It is set, but not to a directory.
+pub fn check_environment() -> Result<(), Error> {
+    match env::var_os("KUBEDRILL_LABS").map(PathBuf::from) {
+        Some(dir) if !dir.as_os_str().is_empty() && !dir.is_dir() => Err(Error::Usage(format!(
+            "KUBEDRILL_LABS is {}, which is not a directory",
+            dir.display()
+        ))),
+        _ => Ok(()),
+    }
 }
 
 /// The search path for labs. `./labs` comes last: the current directory may be anybody's, so it can
@@ -88,15 +103,9 @@ pub fn all() -> Vec<PathBuf> {
 
 /// Collects what `on` finds in each directory of the search path; the first of each name wins.
 fn nearest_of_each(on: impl Fn(&Path) -> Vec<PathBuf>) -> Vec<PathBuf> {
-    let mut found: Vec<PathBuf> = Vec::new();
-    for path in shelves().iter().flat_map(|shelf| on(shelf)) {
-        if !found
-            .iter()
-            .any(|other| other.file_name() == path.file_name())
-        {
-            found.push(path);
-        }
-    }
+    let mut found: Vec<PathBuf> = shelves().iter().flat_map(|shelf| on(shelf)).collect();
+    let mut names = BTreeSet::new();
+    found.retain(|path| names.insert(path.file_name().map(ToOwned::to_owned)));
     found
 }
 

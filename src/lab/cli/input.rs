@@ -3,45 +3,53 @@
 use std::{
     fs::File,
     io::{self, Read, Seek, Write},
-    os::fd::AsFd,
-    process::Stdio,
+    os::fd::{AsFd, OwnedFd},
+    process::{Command, Stdio},
+    thread,
 };
 
-/// If standard input is a file with Windows line endings, which bash would misread, prints a note
-/// and returns a converted copy.
-pub fn changed() -> Option<File> {
-    // Leave read errors for the shell to report.
-    let script = from_windows().ok().flatten();
-    if script.is_some() {
-        eprintln!("The script has Windows line endings (CRLF); converting them to LF.");
-    }
-    script
-}
+/// A copy of standard input. A node must not hold the original, which it could reopen for writing.
+pub struct Script(OwnedFd);
 
-/// Standard input for a shell. It continues where the previous shell stopped reading.
-pub fn for_shell(changed: Option<&File>) -> Stdio {
-    let script = changed.and_then(|script| script.try_clone().ok());
-    script.map_or_else(Stdio::inherit, Stdio::from)
-}
-
-/// A copy of standard input with Unix line endings; `None` if it needs none or isn't a file.
-fn from_windows() -> io::Result<Option<File>> {
-    let mut stdin = File::from(io::stdin().as_fd().try_clone_to_owned()?);
-    if !stdin.metadata()?.is_file() {
-        return Ok(None);
+impl Script {
+    /// Takes over standard input. If it is a file with Windows line endings, which bash would
+    /// misread, prints a note and converts them.
+    ///
+    /// # Errors
+    /// It can't be read or copied.
+    pub fn from_stdin() -> io::Result<Self> {
+        let mut stdin = File::from(io::stdin().as_fd().try_clone_to_owned()?);
+        if !stdin.metadata()?.is_file() {
+            let (reader, mut writer) = io::pipe()?;
+            thread::spawn(move || {
+                // Not `io::copy`: splicing would lock the pipe while it waits for more input.
+                let mut chunk = [0; 1 << 14];
+                while let Ok(count @ 1..) = stdin.read(&mut chunk)
+                    && writer.write_all(&chunk[..count]).is_ok()
+                {}
+            });
+            return Ok(Self(reader.into()));
+        }
+        let mut bytes = Vec::new();
+        stdin.read_to_end(&mut bytes)?;
+        if let Some(unix) = with_unix_ends(&bytes) {
+            eprintln!("The script has Windows line endings (CRLF); converting them to LF.");
+            bytes = unix;
+        }
+        let mut file = tempfile::tempfile()?;
+        file.write_all(&bytes)?;
+        file.rewind()?;
+        Ok(Self(file.into()))
     }
-    let begin = stdin.stream_position()?;
-    let mut bytes = Vec::new();
-    stdin.read_to_end(&mut bytes)?;
-    // The shell shares this file offset.
-    stdin.seek(io::SeekFrom::Start(begin))?;
-    let Some(unix) = with_unix_ends(&bytes) else {
-        return Ok(None);
-    };
-    let mut file = tempfile::tempfile()?;
-    file.write_all(&unix)?;
-    file.rewind()?;
-    Ok(Some(file))
+
+    /// Makes it the input of a shell, which continues where the previous one stopped reading.
+    ///
+    /// # Errors
+    /// There are no descriptors left.
+    pub fn connect(&self, shell: &mut Command) -> io::Result<()> {
+        shell.stdin(Stdio::from(self.0.try_clone()?));
+        Ok(())
+    }
 }
 
 /// The text without its carriage returns if every line ends with one; else `None`.

@@ -72,10 +72,10 @@ pub fn run(args: Vec<OsString>, labs: lab_format::standard::Files) -> ExitCode {
             });
         }
     };
-    let result = match args.verb {
+    let result = find::check_environment().and_then(|()| match args.verb {
         Some(verb) => verbs::run(verb),
         None => verbs::standing(args.format),
-    };
+    });
     interrupt::yield_to_signal();
     match result {
         Ok(status) => ExitCode::from(status),

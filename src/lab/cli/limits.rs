@@ -20,8 +20,6 @@ use clap::Args;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::script_output::DRAIN_TIMEOUT;
-
 /// Limits for a script on standard input. 0 means no limit.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Args, Serialize, Deserialize, JsonSchema)]
 pub struct Limits {
@@ -79,6 +77,10 @@ impl fmt::Display for Exceeded {
 /// How often the limits are polled. Disk usage is slower to measure and has its own interval.
 const PAUSE: Duration = Duration::from_millis(50);
 const FILES_PAUSE: Duration = Duration::from_secs(1);
+
+/// How long to wait for remaining output after the script exits. Its background processes may keep
+/// the pipe open forever.
+const DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Runs `command` within `limits`. With an output limit, both of its streams are copied to `out`;
 /// otherwise they stay as configured. The disk limit applies to the directory `files`. `is_stopped`

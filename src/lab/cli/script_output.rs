@@ -1,19 +1,23 @@
-//! Keeps scripts on nodes away from the user's terminal. A process that held it could read what is
-//! typed there, so scripts write to a pipe instead, which is copied through a filter.
+//! Copies the output of scripts on nodes to ours.
+//!
+//! A node must never hold one of our descriptors. Through a terminal it could read what is typed,
+//! and a file it could reopen, read and overwrite. So scripts write to pipes.
 
 use std::{
-    io::{self, IsTerminal, Read, Write},
+    fs::File,
+    io::{self, PipeReader, PipeWriter, Read, Write},
+    os::{fd::AsFd, unix::fs::MetadataExt},
     process::Command,
-    sync::mpsc,
+    sync::{Arc, Mutex},
     thread,
-    time::Duration,
 };
 
+use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use sandbox::TerminalFilter;
 
-/// How long to wait for remaining output after a script exits. Its background processes may keep
-/// the pipe open forever.
-pub const DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
+const CHUNK_BYTES: usize = 1 << 16;
+/// The most that a pipe can hold, by the kernel's default `pipe-max-size`.
+const MAX_PIPE_BYTES: usize = 1 << 20;
 
 /// A writer that applies a [`TerminalFilter`].
 pub struct Filtered<W>(W, TerminalFilter);
@@ -36,61 +40,83 @@ impl<W: Write> Write for Filtered<W> {
 }
 
 /// The copying of a script's output, which goes on as long as any process writes.
-pub struct ScriptOutput(mpsc::Receiver<()>);
+#[derive(Default)]
+pub struct ScriptOutput(Vec<Arc<Stream>>);
+
+struct Stream {
+    from: PipeReader,
+    /// Locked from reading a chunk until it is written.
+    to: Mutex<Box<dyn Write + Send>>,
+}
 
 impl ScriptOutput {
     /// Connects the output streams of `command` to ours. With `only_stderr`, both go to standard
-    /// error. Streams that aren't terminals are passed on as they are.
+    /// error. All output is filtered, since it may end up on a terminal, unless it goes to a file.
     ///
     /// # Errors
-    /// No pipe can be created.
+    /// There are no descriptors left.
     pub fn connect(command: &mut Command, only_stderr: bool) -> io::Result<Self> {
-        let (end, ended) = mpsc::channel();
-        let guards_stderr = io::stderr().is_terminal();
-        let guards_stdout = match only_stderr {
-            true => guards_stderr,
-            false => io::stdout().is_terminal(),
-        };
-        if only_stderr {
-            command.stdout(io::stderr());
-        }
-        if !guards_stdout && !guards_stderr {
-            return Ok(Self(ended));
-        }
-        let (reader, writer) = io::pipe()?;
-        if guards_stdout {
-            command.stdout(writer.try_clone()?);
-        }
-        if guards_stderr {
-            command.stderr(writer);
-        }
-        thread::spawn(move || {
-            match guards_stderr {
-                true => copy(reader, io::stderr()),
-                false => copy(reader, io::stdout()),
-            }
-            drop(end);
+        let stdout = File::from(io::stdout().as_fd().try_clone_to_owned()?);
+        let stderr = File::from(io::stderr().as_fd().try_clone_to_owned()?);
+        let identity = |file: &File| file.metadata().map(|found| (found.dev(), found.ino()));
+        // One pipe keeps the order of both streams.
+        let is_shared = only_stderr || identity(&stdout)? == identity(&stderr)?;
+        let mut output = Self::default();
+        let errors = output.pipe_to(stderr)?;
+        command.stdout(match is_shared {
+            true => errors.try_clone()?,
+            false => output.pipe_to(stdout)?,
         });
-        Ok(Self(ended))
+        command.stderr(errors);
+        Ok(output)
     }
 
-    /// Waits for the rest of the output. The command must have been dropped, as it holds the pipe.
-    pub fn drain(self) {
-        // Nothing is ever sent: the channel closes when the stream has ended.
-        let _ = self.0.recv_timeout(DRAIN_TIMEOUT);
+    fn pipe_to(&mut self, file: File) -> io::Result<PipeWriter> {
+        let (from, writer) = io::pipe()?;
+        let to: Mutex<Box<dyn Write + Send>> = Mutex::new(match file.metadata()?.is_file() {
+            true => Box::new(file),
+            false => Box::new(Filtered::new(file)),
+        });
+        let stream = Arc::new(Stream { from, to });
+        self.0.push(Arc::clone(&stream));
+        thread::spawn(move || {
+            loop {
+                if stream.is_ready(PollTimeout::NONE) && stream.copy_chunk() == Some(0) {
+                    return;
+                }
+            }
+        });
+        Ok(writer)
+    }
+
+    /// Copies what has been written so far. Background processes may go on writing.
+    pub fn drain(&self) {
+        for stream in &self.0 {
+            let mut left = MAX_PIPE_BYTES;
+            while let Some(count @ 1..) = stream.copy_chunk().filter(|_| left > 0) {
+                left = left.saturating_sub(count);
+            }
+        }
     }
 }
 
-fn copy(mut reader: impl Read, terminal: impl Write) {
-    let mut terminal = Filtered::new(terminal);
-    let mut buffer = [0; 1 << 14];
-    loop {
-        match reader.read(&mut buffer) {
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-            Ok(0) | Err(_) => return,
-            // Keep the script running even if the terminal is gone.
-            Ok(count) => drop(terminal.write_all(&buffer[..count]).and(terminal.flush())),
-        }
+impl Stream {
+    fn is_ready(&self, timeout: PollTimeout) -> bool {
+        let mut pipe = [PollFd::new(self.from.as_fd(), PollFlags::POLLIN)];
+        matches!(poll(&mut pipe, timeout), Ok(1..))
+    }
+
+    /// Returns the number of bytes: 0 at the end of the output, `None` if there are none yet.
+    fn copy_chunk(&self) -> Option<usize> {
+        let mut to = self.to.lock().ok()?;
+        let mut chunk = vec![0; CHUNK_BYTES];
+        let read = self
+            .is_ready(PollTimeout::ZERO)
+            .then(|| (&self.from).read(&mut chunk));
+        let count = read?.ok()?;
+        // Keep the script running even if our reader is gone.
+        let _ = to.write_all(&chunk[..count]);
+        Some(count)
     }
 }
 
@@ -98,7 +124,7 @@ fn copy(mut reader: impl Read, terminal: impl Write) {
 ///
 /// # Errors
 /// It can't be read.
-pub fn tail(file: &mut std::fs::File, max_bytes: u64) -> io::Result<String> {
+pub fn tail(file: &mut File, max_bytes: u64) -> io::Result<String> {
     let start = file.metadata()?.len().saturating_sub(max_bytes);
     io::Seek::seek(file, io::SeekFrom::Start(start))?;
     let mut bytes = Vec::new();

@@ -267,6 +267,12 @@ fn respond(
             wishes.reset.store(true, Ordering::SeqCst);
             "The lab is starting over.\n".into()
         }
+        // Otherwise a submission could turn its failure into "no grade".
+        "stop" if std::env::var_os(crate::host::PARENT).is_some() => {
+            return Err(Error::Usage(
+                "this lab is being graded and can't be stopped".into(),
+            ));
+        }
         "stop" => {
             wishes.stop.store(true, Ordering::SeqCst);
             String::new()

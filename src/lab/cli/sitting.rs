@@ -11,7 +11,7 @@
 
 use std::{collections::BTreeMap, fs, io, path::Path, path::PathBuf, time::Duration};
 
-use grade::{Paper, Report};
+use grade::{Paper, Provenance, Report};
 use lab_format::{
     Name, keep,
     pack::{Given, Item, Pack},
@@ -28,6 +28,8 @@ use crate::{
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Sitting {
     pub title: String,
+    /// The pack that the exam was started from.
+    pub provenance: Provenance,
     pub seed: u64,
     /// RFC 3339, UTC. The clock runs from here, whatever happens.
     pub started_at: String,
@@ -99,6 +101,7 @@ impl Sitting {
     pub fn new(pack: &Pack, seed: u64, given: Given, engine: Engine) -> Self {
         Self {
             title: pack.title.clone(),
+            provenance: Provenance::new(&pack.file, &pack.sha256),
             seed,
             started_at: jiff::Timestamp::now().to_string(),
             given,

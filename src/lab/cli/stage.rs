@@ -10,7 +10,7 @@ use std::{
 
 use grade::{Facts, Report, exam::Scene};
 use lab_format::{
-    Lab, Name, keep,
+    Lab, keep,
     progress::{self, Best, Kind},
     provision,
     session::{Engine, Grade, Lock, Record, Session},
@@ -115,6 +115,7 @@ impl Stage {
         let mut record = Record {
             lab_dir: lab.dir.clone(),
             lab: lab.id.clone(),
+            lab_sha256: lab.sha256.clone(),
             title: lab.title.clone(),
             seed: lab.seed,
             given: lab.given.clone(),
@@ -230,7 +231,7 @@ impl Stage {
                 )
             })
             .collect();
-        Ok(grade::grade(
+        let mut report = grade::grade(
             &self.fabric,
             &self.session,
             &self.scene,
@@ -238,7 +239,13 @@ impl Stage {
             &self.lab,
             &costs,
             looking,
-        )?)
+        )?;
+        if record.lab_sha256 != self.lab.sha256 {
+            let before = &record.lab_sha256;
+            report.remark =
+                format!("another version of the lab (sha256 {before:.12}) set this run up");
+        }
+        Ok(report)
     }
 
     /// Saves the grade in the session, updates the best result, and returns the student's progress.
@@ -269,7 +276,7 @@ impl Stage {
             solved,
             at: jiff_now(),
         };
-        keep_best(Kind::Lab, &self.session.name, best)?;
+        keep_best(Kind::Lab, &self.lab.dir, best)?;
         Ok(pace(&record))
     }
 
@@ -309,14 +316,14 @@ impl Drop for Stage {
 ///
 /// # Errors
 /// The file can't be written.
-pub fn keep_best(kind: Kind, name: &Name, result: Best) -> Result<(), Error> {
+pub fn keep_best(kind: Kind, source: &Path, result: Best) -> Result<(), Error> {
     if std::env::var_os(PARENT).is_some() {
         return Ok(());
     }
-    progress::keep(&home()?, kind, name, result).map_err(|source| Error::Io {
+    progress::keep(&home()?, kind, source, result).map_err(|error| Error::Io {
         what: "save the best result of",
-        path: name.as_str().into(),
-        source,
+        path: source.into(),
+        source: error,
     })
 }
 

@@ -32,8 +32,16 @@ pub fn write(mut stream: impl Write, paint: fn() -> Paint, text: &str) {
     let _ = stream.write_all(printable(text, paint()).as_bytes());
 }
 
-/// Escapes all control characters but tabs, line breaks and, with `paint`, colours. The escapes are
-/// those of JSON, so JSON stays valid.
+/// Prints commands for GitHub Actions, whose parts must have been escaped.
+pub fn workflow_commands(commands: &str) {
+    for command in commands.lines().filter_map(|line| line.strip_prefix("::")) {
+        let command = printable(command, Paint { on: false });
+        let _ = writeln!(std::io::stdout(), "::{command}");
+    }
+}
+
+/// Escapes all control characters but tabs, line breaks and, with `paint`, colours, and whatever a
+/// CI runner would take for a command. The escapes are those of JSON, so JSON stays valid.
 pub fn printable(text: &str, paint: Paint) -> String {
     let mut shown = String::with_capacity(text.len());
     for (at, one) in text.char_indices() {
@@ -42,12 +50,24 @@ pub fn printable(text: &str, paint: Paint) -> String {
             || matches!(one, '\n' | '\t')
             || rest.starts_with("\r\n")
             || paint.on && starts_with_colour(rest);
-        match is_allowed {
+        match is_allowed && !starts_workflow_command(&text[..at], rest) {
             true => shown.push(one),
             false => drop(write!(shown, "\\u{:04x}", one as u32)),
         }
     }
     shown
+}
+
+/// Whether `rest`, which follows `before`, begins `::error` at the start of a line, or `##[`.
+fn starts_workflow_command(before: &str, rest: &str) -> bool {
+    let is_command = rest
+        .strip_prefix("::")
+        .is_some_and(|name| name.starts_with(char::is_alphabetic));
+    let is_line_start = || {
+        let before = before.trim_end_matches(|one: char| one.is_whitespace() && one != '\n');
+        before.is_empty() || before.ends_with('\n')
+    };
+    is_command && is_line_start() || rest.starts_with("##[")
 }
 
 /// Whether `text` starts by selecting bold, dim, a visible text colour or the default.
@@ -67,6 +87,8 @@ mod tests {
         let (colour, plain) = (Paint { on: true }, Paint { on: false });
         let ours = colour.red("a") + &colour.bold("b") + &colour.dim("c\td\r\n");
         assert_eq!(printable(&ours, colour), ours);
+        let forged = printable("a::b\n  ::error::c ##[group]\n::1", plain);
+        assert_eq!(forged, "a::b\n  \\u003a:error::c \\u0023#[group]\n::1");
         assert!(!printable(&ours, plain).contains('\x1b'));
         assert_eq!(
             printable("\x1b]52;c;\x07\x1b[8m\x1b[2J\r\u{9b}\x7f", colour),

@@ -36,5 +36,5 @@ pub use name::{InvalidName, Name};
 pub use order::Order;
 pub use pack::Pack;
 pub use parse::{Format, ProbeSyntax};
-pub use summary::Summary;
+pub use summary::{Summaries, Summary};
 pub use table::Table;

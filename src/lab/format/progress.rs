@@ -6,6 +6,9 @@
 //!   labs/<name>.json   a `Best`
 //!   exams/<name>.json
 //! ```
+//!
+//! A lab or a pack that isn't built in has a hash of its path after its name, so that its results
+//! never count for another of the same name.
 
 use std::{
     fs, io,
@@ -14,7 +17,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Name, keep};
+use crate::{Name, keep, standard};
 
 /// The best result of a lab or an exam.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -60,8 +63,18 @@ fn shelf(home: &Path, kind: Kind) -> PathBuf {
     home.join("progress").join(name)
 }
 
-fn file(home: &Path, kind: Kind, name: &Name) -> PathBuf {
-    shelf(home, kind).join(format!("{name}.json"))
+/// The file for the lab directory or pack file `source`; `None` if its name is invalid.
+fn file(home: &Path, kind: Kind, source: &Path) -> Option<PathBuf> {
+    let name = Name::from_file_stem(source).ok()?;
+    let name = match standard::holds(source) {
+        true => format!("{name}.json"),
+        false => {
+            let source = fs::canonicalize(source).unwrap_or_else(|_| source.to_owned());
+            let hash = standard::sha256(source.as_os_str().as_encoded_bytes());
+            format!("{name}.{hash:.12}.json")
+        }
+    };
+    Some(shelf(home, kind).join(name))
 }
 
 fn read(path: &Path) -> Option<Best> {
@@ -74,8 +87,8 @@ fn read(path: &Path) -> Option<Best> {
 ///
 /// # Errors
 /// The file can't be written. The stored result is unchanged.
-pub fn keep(home: &Path, kind: Kind, name: &Name, result: Best) -> io::Result<()> {
-    let path = file(home, kind, name);
+pub fn keep(home: &Path, kind: Kind, source: &Path, result: Best) -> io::Result<()> {
+    let path = file(home, kind, source).ok_or(io::ErrorKind::InvalidFilename)?;
     fs::create_dir_all(shelf(home, kind))?;
     let lock = keep::options()
         .create(true)
@@ -95,9 +108,9 @@ pub fn keep(home: &Path, kind: Kind, name: &Name, result: Best) -> io::Result<()
     keep::replace_for_good(&path, &serde_json::to_vec_pretty(&best)?)
 }
 
-/// The best result of `name`; `None` if it was never graded.
-pub fn best(home: &Path, kind: Kind, name: &Name) -> Option<Best> {
-    read(&file(home, kind, name))
+/// The best result of the lab directory or pack file `source`; `None` if it was never graded.
+pub fn best(home: &Path, kind: Kind, source: &Path) -> Option<Best> {
+    read(&file(home, kind, source)?)
 }
 
 /// The files of results that can't be read, which the next result will replace.
@@ -115,8 +128,8 @@ pub fn damaged(home: &Path) -> Vec<PathBuf> {
 mod tests {
     use super::*;
 
-    fn name() -> Name {
-        "a".parse().unwrap()
+    fn source() -> &'static Path {
+        Path::new("/labs/a")
     }
 
     fn result(earned_hundredths: u32, points: u32, solved: bool) -> Best {
@@ -142,45 +155,47 @@ mod tests {
             let home = tempfile::tempdir().unwrap();
             for (earned, points, solved) in results {
                 let result = result(earned, points, solved);
-                keep(home.path(), Kind::Lab, &name(), result).unwrap();
+                keep(home.path(), Kind::Lab, source(), result).unwrap();
             }
-            let best = best(home.path(), Kind::Lab, &name()).unwrap();
+            let best = best(home.path(), Kind::Lab, source()).unwrap();
             let found = (best.earned_hundredths, best.points, best.solved);
             assert_eq!(found, (earned, points, solved));
-            assert_eq!(super::best(home.path(), Kind::Exam, &name()), None);
+            assert_eq!(super::best(home.path(), Kind::Exam, source()), None);
+            let namesake = Path::new("/other/a");
+            assert_eq!(super::best(home.path(), Kind::Lab, namesake), None);
         }
     }
 
     #[test]
     fn many_may_write_while_others_read() {
         let home = tempfile::tempdir().unwrap();
-        keep(home.path(), Kind::Lab, &name(), result(0, 10, false)).unwrap();
+        keep(home.path(), Kind::Lab, source(), result(0, 10, false)).unwrap();
         std::thread::scope(|scope| {
             for writer in 0..4 {
                 let home = home.path();
                 scope.spawn(move || {
                     for step in 0..10 {
                         let earned = step * 100 + writer;
-                        keep(home, Kind::Lab, &name(), result(earned, 10, false)).unwrap();
+                        keep(home, Kind::Lab, source(), result(earned, 10, false)).unwrap();
                         assert!(
-                            best(home, Kind::Lab, &name()).unwrap().earned_hundredths >= earned
+                            best(home, Kind::Lab, source()).unwrap().earned_hundredths >= earned
                         );
                     }
                 });
             }
         });
-        let last = best(home.path(), Kind::Lab, &name()).unwrap();
+        let last = best(home.path(), Kind::Lab, source()).unwrap();
         assert_eq!(last.earned_hundredths, 903);
     }
 
     #[test]
     fn a_damaged_file_is_no_result_and_is_replaced() {
         let home = tempfile::tempdir().unwrap();
-        keep(home.path(), Kind::Exam, &name(), result(7000, 100, true)).unwrap();
-        fs::write(file(home.path(), Kind::Exam, &name()), "{").unwrap();
-        assert_eq!(best(home.path(), Kind::Exam, &name()), None);
+        keep(home.path(), Kind::Exam, source(), result(7000, 100, true)).unwrap();
+        fs::write(file(home.path(), Kind::Exam, source()).unwrap(), "{").unwrap();
+        assert_eq!(best(home.path(), Kind::Exam, source()), None);
         assert_eq!(damaged(home.path()).len(), 1);
-        keep(home.path(), Kind::Exam, &name(), result(100, 100, false)).unwrap();
+        keep(home.path(), Kind::Exam, source(), result(100, 100, false)).unwrap();
         assert!(damaged(home.path()).is_empty());
     }
 }

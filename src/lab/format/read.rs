@@ -29,6 +29,8 @@ use crate::{
 
 /// The longest list. It bounds the work of validation, and sums such as a lab's points.
 const MAX_ITEMS: usize = 256;
+/// The deepest nesting of tables and lists. It bounds recursion.
+const MAX_DEPTH: usize = 16;
 
 type Item<'a> = Spanned<DeValue<'a>>;
 
@@ -39,18 +41,17 @@ pub(crate) struct Document<'a> {
 }
 
 impl<'a> Document<'a> {
-    /// Parses `text`; `file` is its name in messages. Fails at the first syntax error or control
-    /// character.
+    /// Parses `text`; `file` is its name in messages. Fails at the first syntax error, control
+    /// character or excessive nesting.
     pub fn parse(file: &str, text: &'a str) -> Result<Self, LoadError> {
         let mut diagnostics = Diagnostics::new(file, text);
         match DeTable::parse(text) {
             Ok(root) => {
                 let root = root.into_inner();
-                if let Some((span, found)) = control_character_in(&root) {
-                    reject_control_character(&mut diagnostics, span, found);
-                    return Err(LoadError::Mistakes(diagnostics.into_sorted()));
+                match screen(&root, 0, &mut diagnostics) {
+                    Some(()) => Ok(Self { root, diagnostics }),
+                    None => Err(LoadError::Mistakes(diagnostics.into_sorted())),
                 }
-                Ok(Self { root, diagnostics })
             }
             Err(error) => {
                 let span = error.span().unwrap_or(0..0);
@@ -162,10 +163,7 @@ impl Reader {
         let text = self
             .templates
             .render(text, span.clone(), &mut self.diagnostics)?;
-        if let Some(found) = control_character(&text) {
-            reject_control_character(&mut self.diagnostics, span, found);
-            return None;
-        }
+        screen_text(&text, span, &mut self.diagnostics)?;
         Some(text)
     }
 
@@ -403,29 +401,47 @@ pub(crate) fn control_character(text: &str) -> Option<char> {
         .find(|one| one.is_control() && !matches!(one, '\n' | '\t'))
 }
 
-/// The first such character in any key or string of `table`, and where it is.
-fn control_character_in(table: &DeTable<'_>) -> Option<(Range<usize>, char)> {
-    fn in_item(item: &Item<'_>) -> Option<(Range<usize>, char)> {
-        match item.get_ref() {
-            DeValue::String(text) => Some((item.span(), control_character(text)?)),
-            DeValue::Array(items) => items.iter().find_map(in_item),
-            DeValue::Table(table) => control_character_in(table),
-            _ => None,
-        }
-    }
-    table.iter().find_map(|(key, item)| {
-        let in_key = control_character(key.get_ref()).map(|found| (key.span(), found));
-        in_key.or_else(|| in_item(item))
+/// Looks at every key and value of `table`, which is nested `depth` deep. Returns `None` after
+/// reporting a control character or excessive nesting.
+fn screen(table: &DeTable<'_>, depth: usize, diagnostics: &mut Diagnostics) -> Option<()> {
+    table.iter().try_for_each(|(key, item)| {
+        screen_text(key.get_ref(), key.span(), diagnostics)?;
+        screen_item(item, depth + 1, diagnostics)
     })
 }
 
-fn reject_control_character(diagnostics: &mut Diagnostics, span: Range<usize>, found: char) {
+fn screen_item(item: &Item<'_>, depth: usize, diagnostics: &mut Diagnostics) -> Option<()> {
+    if depth > MAX_DEPTH {
+        let label = format!("expected at most {MAX_DEPTH} levels");
+        diagnostics.add(
+            "lab::syntax",
+            item.span(),
+            "this is nested too deeply",
+            label,
+        );
+        return None;
+    }
+    match item.get_ref() {
+        DeValue::String(text) => screen_text(text, item.span(), diagnostics),
+        DeValue::Array(items) => {
+            (items.iter()).try_for_each(|item| screen_item(item, depth + 1, diagnostics))
+        }
+        DeValue::Table(table) => screen(table, depth, diagnostics),
+        _ => Some(()),
+    }
+}
+
+fn screen_text(text: &str, span: Range<usize>, diagnostics: &mut Diagnostics) -> Option<()> {
+    let Some(found) = control_character(text) else {
+        return Some(());
+    };
     let message = format!(
         "the control character U+{:04X} is not allowed",
         found as u32
     );
     let label = "expected printable text, tabs and line breaks";
     diagnostics.add("lab::control-character", span, message, label);
+    None
 }
 
 /// Converts TOML to JSON. Floats and dates, which no key accepts, become null.

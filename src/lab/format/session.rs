@@ -43,6 +43,8 @@ pub struct Record {
     /// The lab's directory.
     pub lab_dir: PathBuf,
     pub lab: Name,
+    /// The hash of the lab that set this run up.
+    pub lab_sha256: String,
     pub title: String,
     pub seed: u64,
     /// The variables that were set explicitly instead of drawn.

@@ -1,7 +1,10 @@
 //! What lists show of a lab or an exam pack. Templates aren't rendered and scripts aren't read, so
 //! the time this takes doesn't depend on what a file says.
 
-use std::path::{Path, PathBuf};
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
 
 use serde_json::Value;
 
@@ -15,17 +18,71 @@ pub struct Summary {
     pub minutes: u32,
     /// The total of a lab's tasks; 0 for a pack.
     pub points: u32,
-    /// Whether a lab requires users other than root; false for a pack.
+    /// Whether the lab, or any lab of the pack, requires users other than root.
     pub users: bool,
-    /// The directories of a pack's labs; empty for a lab.
-    pub labs: Vec<PathBuf>,
+}
+
+/// How much text one [`Summaries`] parses: about a thousand ordinary labs.
+const BUDGET_BYTES: usize = 8 << 20;
+
+/// Reads summaries. It parses each lab once, and only so much in all, however many files there are.
+#[derive(Debug, Default)]
+pub struct Summaries {
+    labs: BTreeMap<PathBuf, Option<Summary>>,
+    read_bytes: usize,
+}
+
+impl Summaries {
+    /// Whether files were skipped because there were too many.
+    pub fn is_exhausted(&self) -> bool {
+        self.read_bytes > BUDGET_BYTES
+    }
+
+    fn read(&mut self, dir: &Path, file: &Path) -> Option<String> {
+        if self.is_exhausted() && !standard::holds(file) {
+            return None;
+        }
+        let text = standard::read(dir, file).ok()?;
+        self.read_bytes += text.len();
+        Some(text)
+    }
+
+    /// The lab in `dir`; `None` if it is unreadable, not TOML, has no title, or was skipped.
+    pub fn lab(&mut self, dir: &Path) -> Option<Summary> {
+        let dir = dir
+            .canonicalize()
+            .ok()
+            .filter(|_| !standard::holds(dir))
+            .unwrap_or_else(|| dir.to_owned());
+        if !self.labs.contains_key(&dir) {
+            let text = self.read(&dir, &dir.join("lab.toml"));
+            let summary = text.and_then(|text| Summary::from_lab(&text));
+            self.labs.insert(dir.clone(), summary);
+        }
+        self.labs[&dir].clone()
+    }
+
+    /// Like [`Self::lab`], for the pack in `file`.
+    pub fn pack(&mut self, file: &Path) -> Option<Summary> {
+        let text = self.read(file.parent()?, file)?;
+        let document = Document::parse("", &text).ok()?;
+        let items = document.peek("item");
+        let names = items.as_array().into_iter().flatten();
+        let mut names = names.filter_map(|item| item["lab"].as_str()?.parse::<Name>().ok());
+        let needs_users = |name: Name| {
+            self.lab(&pack::shelf(file).join(name))
+                .is_some_and(|lab| lab.users)
+        };
+        Some(Summary {
+            users: names.any(needs_users),
+            ..Summary::from_head(&document.peek("pack"), defaults::EXAM_MINUTES)?
+        })
+    }
 }
 
 impl Summary {
-    /// Reads the lab in `dir`; `None` if it is unreadable, not TOML, or has no title.
-    pub fn for_lab(dir: &Path) -> Option<Self> {
-        let text = standard::read(dir, &dir.join("lab.toml")).ok()?;
-        let document = Document::parse("", &text).ok()?;
+    fn from_lab(text: &str) -> Option<Self> {
+        let document = Document::parse("", text).ok()?;
         let tasks = document.peek("task");
         let points = tasks.as_array().into_iter().flatten();
         let points = points.map(|task| number(&task["points"], 1));
@@ -36,22 +93,6 @@ impl Summary {
         })
     }
 
-    /// Like [`Self::for_lab`], for the pack in `file`.
-    pub fn for_pack(file: &Path) -> Option<Self> {
-        let text = standard::read(file.parent()?, file).ok()?;
-        let document = Document::parse("", &text).ok()?;
-        let items = document.peek("item");
-        let names = items.as_array().into_iter().flatten();
-        let names = names.filter_map(|item| item["lab"].as_str()?.parse::<Name>().ok());
-        let mut labs: Vec<_> = names.map(|name| pack::shelf(file).join(name)).collect();
-        labs.sort();
-        labs.dedup();
-        Some(Self {
-            labs,
-            ..Self::from_head(&document.peek("pack"), defaults::EXAM_MINUTES)?
-        })
-    }
-
     fn from_head(head: &Value, default_minutes: u32) -> Option<Self> {
         let title = head["title"].as_str()?.lines().next()?;
         Some(Self {
@@ -59,7 +100,6 @@ impl Summary {
             minutes: number(&head["minutes"], default_minutes),
             points: 0,
             users: false,
-            labs: Vec::new(),
         })
     }
 }

@@ -148,6 +148,7 @@ fn report(lab: &Lab, tasks: Vec<TaskReport>) -> Report {
         title: lab.title.clone(),
         seed: lab.seed,
         provenance: Provenance::new(&lab.dir, &lab.sha256),
+        given: lab.given.clone(),
         points: lab.points(),
         earned_hundredths: tasks.iter().map(|task| task.earned_hundredths).sum(),
         tasks,

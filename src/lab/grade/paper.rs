@@ -160,6 +160,7 @@ mod tests {
             title: String::new(),
             seed: 0,
             provenance: Provenance::default(),
+            given: Default::default(),
             points,
             earned_hundredths,
             tasks: Vec::new(),

@@ -1,6 +1,6 @@
 //! The outcomes of checks, and the resulting grades of tasks and labs.
 
-use std::{fmt, path::Path};
+use std::{collections::BTreeMap, fmt, path::Path};
 
 use lab_format::standard;
 use schemars::JsonSchema;
@@ -170,6 +170,9 @@ pub struct Report {
     pub seed: u64,
     #[serde(default)]
     pub provenance: Provenance,
+    /// The variables that were set instead of drawn from the seed. Usually empty.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub given: BTreeMap<String, String>,
     pub points: u32,
     pub earned_hundredths: u32,
     pub tasks: Vec<TaskReport>,
@@ -265,6 +268,7 @@ mod tests {
             title: "Lab".into(),
             seed: 1,
             provenance: Provenance::default(),
+            given: BTreeMap::new(),
             points: 3,
             earned_hundredths: 0,
             tasks: vec![TaskReport::new("task", 3, 0, outcomes.map(check).into())],

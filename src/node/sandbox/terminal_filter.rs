@@ -2,14 +2,13 @@
 //!
 //! Colours, cursor movement and modes pass, so editors and pagers work. Control strings (OSC, DCS
 //! and the like) don't: they set the clipboard and the title, transfer files, or make the terminal
-//! type text of the sender's choice. Neither do window and printer operations. See ECMA-48, 5.4
+//! type text of the sender's choice. Neither do window and printer operations, or bytes that
+//! aren't UTF-8. See ECMA-48, 5.4
 //! and 5.6, and "XTerm Control Sequences".
 
 const ENQ: u8 = 0x05;
 const BEL: u8 = 0x07;
 const ESC: u8 = 0x1b;
-/// The first byte of the C1 control characters in UTF-8.
-const C1_PREFIX: u8 = 0xc2;
 /// No real control sequence is longer.
 const MAX_SEQUENCE_BYTES: usize = 256;
 
@@ -17,7 +16,8 @@ const MAX_SEQUENCE_BYTES: usize = 256;
 enum State {
     #[default]
     Text,
-    AfterC1Prefix,
+    /// The bytes so far of a character in UTF-8.
+    Character(Vec<u8>),
     AfterEscape,
     /// The parameters so far of a sequence that began with `ESC [`.
     Sequence(Vec<u8>),
@@ -41,8 +41,16 @@ impl TerminalFilter {
 
 fn step(state: State, byte: u8, output: &mut Vec<u8>) -> State {
     match (state, byte) {
-        (State::AfterC1Prefix, 0xa0..=0xbf) => output.extend([C1_PREFIX, byte]),
-        (State::AfterC1Prefix, 0x80..=0x9f) | (State::AfterEscape, b'\\') | (_, ENQ) => {}
+        (State::Character(mut bytes), 0x80..=0xbf) => {
+            bytes.push(byte);
+            match std::str::from_utf8(&bytes) {
+                Ok(text) if !text.contains(char::is_control) => output.extend(bytes),
+                Err(error) if error.error_len().is_none() => return State::Character(bytes),
+                _ => {}
+            }
+        }
+        // `ESC %` leaves UTF-8, after which single bytes are control characters.
+        (State::AfterEscape, b'\\' | b'%') | (_, ENQ) => {}
         (_, ESC) => return State::AfterEscape,
         // `ESC k` sets a window's name in screen and tmux.
         (State::AfterEscape, b']' | b'P' | b'X' | b'^' | b'_' | b'k') => {
@@ -60,7 +68,8 @@ fn step(state: State, byte: u8, output: &mut Vec<u8>) -> State {
         }
         // A line break ends it too, so that printing a binary file doesn't hide all that follows.
         (State::ControlString, _) if byte != b'\n' => return State::ControlString,
-        (_, C1_PREFIX) => return State::AfterC1Prefix,
+        (_, 0xc2..=0xf4) => return State::Character(vec![byte]),
+        (_, 0x80..) => {}
         _ => output.push(byte),
     }
     State::Text
@@ -72,6 +81,10 @@ mod tests {
 
     #[test]
     fn only_what_draws_on_the_screen_passes() {
+        assert_eq!(
+            TerminalFilter::default().apply(b"a\x9d52\xe2\x9db"),
+            b"a52b"
+        );
         let harmless = "\x1b[1;32mok\x1b[0m\x1b[?1049h\x1b[2J\x1b(B\x1b7 £é→\r\n\x07";
         for (input, output) in [
             (harmless, harmless),
@@ -82,6 +95,7 @@ mod tests {
             ("a\u{9d}52;c;aGk=\u{9c}\u{9b}21t", "a52;c;aGk=21t"),
             // Terminals continue a sequence after a control character.
             ("\x1b\0]52;\x1b[21\rt\x1b\x1b]52;", "\0]52;\rt"),
+            ("\x1b%@", "@"),
             ("\x1b]never ends\nnext line", "\nnext line"),
         ] {
             for size in [1, 3, input.len()] {

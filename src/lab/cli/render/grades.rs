@@ -409,9 +409,11 @@ mod tests {
         };
         let tasks: Vec<TaskReport> = lab.tasks.iter().enumerate().map(judge).collect();
         Report {
-            lab: lab.id.clone(),
+            lab: lab.id.to_string(),
             title: lab.title.clone(),
             seed: 1,
+            provenance: Default::default(),
+            given: Default::default(),
             points: lab.points(),
             earned_hundredths: tasks.iter().map(|task| task.earned_hundredths).sum(),
             tasks,

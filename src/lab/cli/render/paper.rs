@@ -104,6 +104,16 @@ pub fn item(item: &ItemReport, page: Page) -> String {
             let _ = writeln!(text, "{}", page.hang("    ", "    ", &finding));
         }
     }
+    if let Some(report) = &item.report {
+        let _ = writeln!(text, "{}.", page.hang("  ", "  ", &report.origin()));
+        if !report.remark.is_empty() {
+            let _ = writeln!(
+                text,
+                "{}.",
+                page.hang("  Note: ", "        ", &report.remark)
+            );
+        }
+    }
     text
 }
 

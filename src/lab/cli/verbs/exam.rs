@@ -2,7 +2,6 @@
 
 use std::{
     collections::BTreeMap,
-    fs::File,
     io::{self, IsTerminal},
     path::Path,
     process::Child,
@@ -10,7 +9,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use grade::{Paper, Report};
+use grade::{Paper, Provenance, Report};
 use lab_format::{
     Name, Pack,
     pack::Item,
@@ -48,8 +47,8 @@ struct Hall {
     room: Session,
     sitting: Sitting,
     interactive: bool,
-    /// A copy of standard input, if its line endings had to be converted.
-    script: Option<File>,
+    /// `None` at a terminal.
+    script: Option<input::Script>,
     format: Format,
 }
 
@@ -106,12 +105,18 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
         pack.id
     );
     interrupt::arm(&room, move || Some(goes_on.clone()))?;
+    let script = (!interactive).then(input::Script::from_stdin).transpose();
+    let script = script.map_err(|source| Error::Io {
+        what: "read",
+        path: "standard input".into(),
+        source,
+    })?;
     let mut hall = Hall {
         pack,
         room,
         sitting,
         interactive,
-        script: input::changed(),
+        script,
         format: args.format,
     };
     hall.welcome();
@@ -147,9 +152,14 @@ fn earlier(
     }
     let goes_on = args.resume || wants_to_go_on(&pack.id, &sitting)?;
     let known = |lab: &Name| pack.items.iter().any(|item| item.lab == *lab);
-    if goes_on && !sitting.queue.iter().all(known) {
+    let (then, now) = (
+        &sitting.provenance,
+        Provenance::new(&pack.file, &pack.sha256),
+    );
+    let is_same = then.source == now.source && then.sha256 == now.sha256;
+    if goes_on && !(is_same && sitting.queue.iter().all(known)) {
         let message = format!(
-            "the exam `{}` has changed since you started it; use --again",
+            "the exam `{}` has changed since you started it ({then}); use --again",
             pack.id
         );
         return Err(Error::Usage(message));
@@ -374,9 +384,11 @@ impl Hall {
         shell: &'a mut Option<Child>,
     ) -> Result<(&'a mut Child, Left), Error> {
         let mut boots = reboot::boots(&stage.fabric)?;
-        let child = shell.insert(self.shell(stage)?);
+        let (child, mut output) = self.shell(stage)?;
+        let child = shell.insert(child);
         loop {
             let left = wait(child, clock)?;
+            output.drain();
             if left != Left::Exit || !reboot::reopens(stage, &boots)? {
                 // When time is up, the shell is still usable, so the grade can't wait.
                 if left != Left::Time {
@@ -385,31 +397,31 @@ impl Hall {
                 return Ok((child, left));
             }
             boots = reboot::boots(&stage.fabric)?;
-            *child = self.shell(stage)?;
+            (*child, output) = self.shell(stage)?;
         }
     }
 
-    fn shell(&self, stage: &Stage) -> Result<Child, Error> {
+    fn shell(&self, stage: &Stage) -> Result<(Child, ScriptOutput), Error> {
         let node = stage.lab.home_node();
         let failed = |source| Error::Io {
             what: "open a shell on",
             path: node.into(),
             source,
         };
-        let mut command = if self.interactive {
-            stage.fabric.shell(node)?
-        } else {
-            let exec = Exec {
-                env: stage.environment(),
-                ..Exec::new(["bash", "-s"])
-            };
-            let mut command = stage.fabric.command(node, &exec)?;
-            command.stdin(input::for_shell(self.script.as_ref()));
-            // With JSON, standard output is for the grade.
-            ScriptOutput::connect(&mut command, self.format == Format::Json).map_err(failed)?;
-            command
+        let Some(script) = &self.script else {
+            let shell = stage.fabric.shell(node)?.spawn().map_err(failed)?;
+            return Ok((shell, ScriptOutput::default()));
         };
-        command.spawn().map_err(failed)
+        let exec = Exec {
+            env: stage.environment(),
+            ..Exec::new(["bash", "-s"])
+        };
+        let mut command = stage.fabric.command(node, &exec)?;
+        script.connect(&mut command).map_err(failed)?;
+        // With JSON, standard output is for the grade.
+        let output = ScriptOutput::connect(&mut command, self.format == Format::Json);
+        let output = output.map_err(failed)?;
+        Ok((command.spawn().map_err(failed)?, output))
     }
 
     /// Whether a lab was started and its latest state hasn't been graded.
@@ -473,7 +485,7 @@ impl Hall {
             solved: paper.passed,
             at: jiff::Timestamp::now().to_string(),
         };
-        if let Err(error) = stage::keep_best(Kind::Exam, &self.pack.id, best) {
+        if let Err(error) = stage::keep_best(Kind::Exam, &self.pack.file, best) {
             eprintln!("kubedrill: {error}");
         }
         self.room.remove()?;

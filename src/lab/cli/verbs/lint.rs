@@ -15,7 +15,7 @@ use super::submissions::{workflow_data, workflow_property};
 use crate::{
     args::{Lint, LintFormat},
     error::{Error, status},
-    find,
+    find, talk,
 };
 
 /// How many seeds to try, since some errors appear only with certain values.
@@ -77,7 +77,10 @@ pub fn run(args: &Lint) -> Result<u8, Error> {
         LintFormat::Github => findings.iter().map(annotation).collect(),
         LintFormat::Sarif => pretty(&sarif(&findings))?,
     };
-    print!("{text}");
+    match args.format {
+        LintFormat::Github => talk::workflow_commands(&text),
+        _ => print!("{text}"),
+    }
     Ok(if findings.is_empty() {
         status::DONE
     } else if findings.iter().any(|found| found.level == Level::Error) {

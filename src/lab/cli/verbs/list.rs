@@ -4,7 +4,7 @@ use std::{ffi::OsStr, path::Path};
 
 use grade::verdict::{points, visible};
 use lab_format::{
-    Name, Order, Summary,
+    Name, Order, Summaries, Summary,
     progress::{self, Best, Kind},
     session::{Grade, Session},
 };
@@ -166,12 +166,9 @@ impl Row {
 }
 
 /// The row of the exam pack in `file`.
-fn exam(home: &Path, file: &Path, maps_users: bool) -> Row {
-    let summary = Summary::for_pack(file);
-    let mut row = Row::new(EXAM, file.file_stem().unwrap_or_default(), summary.as_ref());
-    let mut labs = summary.iter().flat_map(|pack| &pack.labs);
-    row.has_users =
-        maps_users || !labs.any(|dir| Summary::for_lab(dir).is_some_and(|lab| lab.users));
+fn exam(home: &Path, file: &Path, summary: Option<&Summary>, maps_users: bool) -> Row {
+    let mut row = Row::new(EXAM, file.file_stem().unwrap_or_default(), summary);
+    row.has_users = maps_users || summary.is_none_or(|pack| !pack.users);
     let Ok(name) = Name::from_file_stem(file) else {
         return row;
     };
@@ -184,7 +181,7 @@ fn exam(home: &Path, file: &Path, maps_users: bool) -> Row {
     };
     row.seed = sitting.as_ref().map(|sitting| sitting.seed);
     row.started_at = sitting.map(|sitting| sitting.started_at);
-    row.best = progress::best(home, Kind::Exam, &name);
+    row.best = progress::best(home, Kind::Exam, file);
     row
 }
 
@@ -194,15 +191,20 @@ fn exam(home: &Path, file: &Path, maps_users: bool) -> Row {
 /// The sessions can't be listed.
 pub fn rows() -> Result<Vec<Row>, Error> {
     let mut rows = Vec::new();
-    let maps_users = sandbox::maps_users();
+    let (home, maps_users) = (stage::home()?, sandbox::maps_users());
+    let mut summaries = Summaries::default();
     for dir in find::all() {
         // Invalid labs are listed too; `start` shows their errors.
-        let summary = Summary::for_lab(&dir);
+        let summary = summaries.lab(&dir);
         let row = Row::new(LAB, dir.file_name().unwrap_or_default(), summary.as_ref());
         let has_users = maps_users || summary.is_none_or(|lab| !lab.users);
-        rows.push(Row { has_users, ..row });
+        let best = progress::best(&home, Kind::Lab, &dir);
+        rows.push(Row {
+            has_users,
+            best,
+            ..row
+        });
     }
-    let home = stage::home()?;
     for session in Session::all(&home)? {
         let record = session.load().ok();
         let known = rows.iter().position(|row| session.name == *row.lab);
@@ -210,7 +212,9 @@ pub fn rows() -> Result<Vec<Row>, Error> {
             let title = record.as_ref().map_or("(damaged)", |record| &record.title);
             let row = Row::new(LAB, OsStr::new(session.name.as_str()), None);
             let title = visible(title);
-            rows.push(Row { title, ..row });
+            let source = record.as_ref().map(|record| &record.lab_dir);
+            let best = source.and_then(|source| progress::best(&home, Kind::Lab, source));
+            rows.push(Row { title, best, ..row });
             rows.len() - 1
         });
         let row = &mut rows[at];
@@ -222,15 +226,22 @@ pub fn rows() -> Result<Vec<Row>, Error> {
         row.seed = record.as_ref().map(|record| record.seed);
         row.grade = record.and_then(|record| record.grade);
     }
-    for row in &mut rows {
-        let name = row.lab.parse().ok();
-        row.best = name.and_then(|name| progress::best(&home, Kind::Lab, &name));
-    }
     for path in progress::damaged(&home) {
         eprintln!("kubedrill: ignoring the damaged result {}", path.display());
     }
-    let packs = find::all_packs();
-    rows.extend(packs.iter().map(|file| exam(&home, file, maps_users)));
+    for file in find::all_packs() {
+        rows.push(exam(
+            &home,
+            &file,
+            summaries.pack(&file).as_ref(),
+            maps_users,
+        ));
+    }
+    if summaries.is_exhausted() {
+        eprintln!(
+            "kubedrill: there are too many labs to read them all; the rest are listed with errors"
+        );
+    }
     Ok(rows)
 }
 

@@ -58,8 +58,7 @@ pub fn run(verb: Verb) -> Result<u8, Error> {
 
 /// The session for a lab's name or directory. It need not exist.
 fn named(home: &Path, wanted: &str) -> Result<Session, Error> {
-    let name = Name::from_dir(Path::new(wanted)).or_else(|invalid| {
-        // Such as `.`, in a lab's directory.
+    let name = wanted.parse().or_else(|invalid| {
         let dir = find::lab(wanted).map_err(|_| invalid)?;
         Name::from_dir(&dir)
     })?;

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use grade::{Outcome, Report, verdict::CheckReport};
+use grade::{Outcome, Provenance, Report, verdict::CheckReport};
 use serde::Serialize;
 
 #[derive(Debug, Clone, Serialize)]
 pub(super) struct Proof {
     /// The lab, or the exam pack.
     pub lab: String,
+    pub provenance: Provenance,
     pub scenario: String,
     pub repeat: u32,
     pub seed: u64,
@@ -25,9 +26,16 @@ pub(super) struct Proof {
 
 impl Proof {
     /// A result that counts as failed until its case has run.
-    pub(super) fn open(lab: &str, scenario: &str, repeat: u32, seed: u64) -> Self {
+    pub(super) fn open(
+        lab: &str,
+        provenance: Provenance,
+        scenario: &str,
+        repeat: u32,
+        seed: u64,
+    ) -> Self {
         Self {
             lab: lab.to_owned(),
+            provenance,
             scenario: scenario.to_owned(),
             repeat,
             seed,

@@ -8,6 +8,7 @@ use super::which::{meant, running};
 use crate::{
     args::Shell,
     error::{Error, status},
+    input::Script,
     page::Page,
     reboot,
     script_output::ScriptOutput,
@@ -61,13 +62,14 @@ fn attend(fabric: &Fabric, node: &str, lab: &str) -> Result<u8, Error> {
             path: node.into(),
             source,
         };
-        let output = (!interactive).then(|| ScriptOutput::connect(&mut shell, false));
-        let output = output.transpose().map_err(failed)?;
-        let ended = shell.status().map_err(failed)?;
-        drop(shell);
-        if let Some(output) = output {
-            output.drain();
+        let mut output = ScriptOutput::default();
+        if !interactive {
+            let script = Script::from_stdin().map_err(failed)?;
+            script.connect(&mut shell).map_err(failed)?;
+            output = ScriptOutput::connect(&mut shell, false).map_err(failed)?;
         }
+        let ended = shell.status().map_err(failed)?;
+        output.drain();
         match reboot::follow(fabric, &boots, node) {
             Some(NodeState::Up) if interactive => eprintln!("{node} is up again."),
             Some(_) => return Ok(status::DONE),

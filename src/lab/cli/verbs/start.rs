@@ -302,12 +302,13 @@ fn batch(stage: &Stage, args: &Start) -> Result<u8, Error> {
         ..Exec::new(["bash", "-s"])
     };
     let mut command = stage.fabric.command(stage.lab.home_node(), &exec)?;
-    command.stdin(input::for_shell(input::changed().as_ref()));
     let failed = |source| Error::Io {
         what: "run the script on",
         path: stage.lab.home_node().into(),
         source,
     };
+    let script = input::Script::from_stdin().map_err(failed)?;
+    script.connect(&mut command).map_err(failed)?;
     // With JSON, standard output is for the grade.
     let output =
         ScriptOutput::connect(&mut command, args.format == Format::Json).map_err(failed)?;

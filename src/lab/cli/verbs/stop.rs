@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use lab_format::{
     progress::{self, Kind},
-    session::Session,
+    session::{Record, Session},
 };
 
 use super::list::result;
@@ -35,7 +35,7 @@ pub fn run(args: &Which) -> Result<u8, Error> {
         }
         None => super::session(None, |_| true, ("was started", "were started; name one of"))?,
     };
-    let is_running = session.is_running();
+    let (is_running, record) = (session.is_running(), session.load().ok());
     if is_running {
         client::ask_running(&session, &Request::new("stop", None))?;
         let begun = Instant::now();
@@ -51,7 +51,7 @@ pub fn run(args: &Which) -> Result<u8, Error> {
         return remove(&session);
     }
     if is_running {
-        tell_gone(&session)?;
+        tell_gone(&session, record)?;
     }
     Ok(status::DONE)
 }
@@ -74,14 +74,17 @@ fn remove_exam(exam: &Session) -> Result<u8, Error> {
 /// # Errors
 /// It is locked, or a file can't be deleted.
 pub fn remove(session: &Session) -> Result<u8, Error> {
+    let record = session.load().ok();
     session.lock_and_remove()?;
-    tell_gone(session)?;
+    tell_gone(session, record)?;
     Ok(status::DONE)
 }
 
 /// Reports that a lab was deleted, and mentions its best result.
-fn tell_gone(session: &Session) -> Result<(), Error> {
-    let best = progress::best(&stage::home()?, Kind::Lab, &session.name);
+fn tell_gone(session: &Session, record: Option<Record>) -> Result<(), Error> {
+    let home = stage::home()?;
+    let record = record.filter(|record| record.lab == session.name);
+    let best = record.and_then(|record| progress::best(&home, Kind::Lab, &record.lab_dir));
     let best = best.map_or(String::new(), |best| result(&best));
     let kept = match best.is_empty() {
         true => String::new(),

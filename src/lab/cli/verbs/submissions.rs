@@ -14,7 +14,7 @@ use std::{
 };
 
 use grade::{
-    Report,
+    Provenance, Report,
     verdict::{points, visible},
 };
 use lab_format::{Lab, keep, standard};
@@ -32,7 +32,7 @@ use crate::{
     page::Page,
     render,
     serve::grade_status,
-    stage,
+    stage, talk,
 };
 
 const MAX_SUBMISSION_BYTES: u64 = 1 << 20;
@@ -44,13 +44,17 @@ pub(super) struct Graded {
     submission: String,
     /// The SHA-256 of its contents, in hexadecimal; empty if it was rejected unread.
     submission_sha256: String,
+    /// The lab's name.
+    lab: String,
+    seed: u64,
+    provenance: Provenance,
     limits: Limits,
     /// The SHA-256 of each program that replaced a built-in one, such as `etcd`. Usually empty.
     programs: BTreeMap<String, String>,
     seconds: f64,
     /// Absent if there is no grade.
     report: Option<Report>,
-    /// Why there is no grade, which is never the submission's fault; empty if there is one.
+    /// Why there is no grade, which a person should look into; empty if there is one.
     trouble: String,
     /// The last lines of its standard output and standard error; empty if it printed nothing.
     #[serde(default)]
@@ -70,8 +74,15 @@ struct Submission {
     /// Its path, with control characters escaped.
     name: String,
     path: PathBuf,
-    /// Its contents, or why it is rejected.
-    script: Result<Vec<u8>, String>,
+    contents: Contents,
+}
+
+enum Contents {
+    Script(Vec<u8>),
+    /// It is not a small regular file, for this reason.
+    Rejected(String),
+    /// This directory on its path is a link, which may be the student's or the instructor's.
+    BehindLink(String),
 }
 
 /// What all submissions of a run have in common.
@@ -136,14 +147,13 @@ fn io<'a>(what: &'static str, path: &'a Path) -> impl FnOnce(io::Error) -> Error
 fn read(path: &Path) -> Result<Submission, Error> {
     let name = visible(path.to_string_lossy());
     let link = path.ancestors().skip(1).find(|dir| dir.is_symlink());
-    let script = match link {
-        Some(link) => Err(format!(
-            "{} is a symbolic link",
-            visible(link.to_string_lossy())
-        )),
+    let contents = match link {
+        Some(link) => Contents::BehindLink(visible(link.to_string_lossy())),
         None => match keep::read(path, MAX_SUBMISSION_BYTES) {
-            Ok(script) => Ok(script),
-            Err(error) if error.kind() == io::ErrorKind::InvalidData => Err(error.to_string()),
+            Ok(script) => Contents::Script(script),
+            Err(error) if error.kind() == io::ErrorKind::InvalidData => {
+                Contents::Rejected(error.to_string())
+            }
             // An unreadable submission is a usage error, not an internal one.
             Err(error) => {
                 let message = format!("could not read the submission {name}: {error}");
@@ -152,7 +162,11 @@ fn read(path: &Path) -> Result<Submission, Error> {
         },
     };
     let path = path.to_owned();
-    Ok(Submission { name, path, script })
+    Ok(Submission {
+        name,
+        path,
+        contents,
+    })
 }
 
 impl Batch<'_> {
@@ -190,11 +204,21 @@ impl Batch<'_> {
         if let Some(file) = &file
             && let Some(saved) = saved::load(file)?
         {
-            match saved::difference(&saved, &graded, &self.lab) {
+            match saved::difference(&saved, &graded) {
                 Some(what) => eprintln!("{name}: grading again, because {what} changed"),
                 None => {
                     eprintln!("{name}: reusing {}", visible(file.to_string_lossy()));
-                    return Ok(saved);
+                    // The same lab may be somewhere else by now.
+                    let provenance = graded.provenance;
+                    let report = saved.report.map(|report| Report {
+                        provenance: provenance.clone(),
+                        ..report
+                    });
+                    return Ok(Graded {
+                        provenance,
+                        report,
+                        ..saved
+                    });
                 }
             }
         }
@@ -210,10 +234,15 @@ impl Batch<'_> {
     }
 
     fn ungraded(&self, submission: &Submission) -> Graded {
-        let script = submission.script.as_deref();
         Graded {
             submission: submission.name.clone(),
-            submission_sha256: script.map(standard::sha256).unwrap_or_default(),
+            submission_sha256: match &submission.contents {
+                Contents::Script(script) => standard::sha256(script),
+                Contents::Rejected(_) | Contents::BehindLink(_) => String::new(),
+            },
+            lab: self.lab.id.to_string(),
+            seed: self.lab.seed,
+            provenance: Provenance::new(&self.lab.dir, &self.lab.sha256),
             limits: Limits {
                 time_limit: self.args.time_limit,
                 output_limit: self.args.output_limit,
@@ -230,9 +259,16 @@ impl Batch<'_> {
 
     fn grade(&self, submission: &Submission, graded: &mut Graded) {
         let (lab, engine) = (&self.lab, &self.args.engine);
-        let script = match &submission.script {
-            Ok(script) => script,
-            Err(reason) => return graded.report = Some(grade::rejected(lab, reason)),
+        let script = match &submission.contents {
+            Contents::Script(script) => script,
+            Contents::Rejected(reason) => {
+                return graded.report = Some(grade::rejected(lab, reason));
+            }
+            Contents::BehindLink(link) => {
+                graded.trouble =
+                    format!("{link} is a symbolic link; if it is yours, give the real path");
+                return;
+            }
         };
         match scenario::run(
             &lab.dir,
@@ -301,7 +337,10 @@ fn print(graded: &[Graded], format: GradeFormat) -> Result<(), Error> {
         GradeFormat::Github => graded.iter().map(annotations).collect(),
         GradeFormat::Text => graded.iter().map(for_people).collect(),
     };
-    print!("{text}");
+    match format {
+        GradeFormat::Github => talk::workflow_commands(&text),
+        _ => print!("{text}"),
+    }
     Ok(())
 }
 
@@ -310,7 +349,7 @@ fn for_people(graded: &Graded) -> String {
         .report
         .as_ref()
         .map(|report| render::report(report, None, Page::for_stdout().whole()))
-        .unwrap_or_default();
+        .unwrap_or_else(|| origin(graded));
     // The output matters only if the lab wasn't solved.
     let output = match graded.status() {
         status::DONE => String::new(),
@@ -324,6 +363,13 @@ fn for_people(graded: &Graded) -> String {
     )
 }
 
+fn origin(graded: &Graded) -> String {
+    format!(
+        "Lab {}, seed {} ({}).\n",
+        graded.lab, graded.seed, graded.provenance
+    )
+}
+
 /// A line with the submission's hash; empty if it wasn't read.
 fn fingerprint(graded: &Graded) -> String {
     match graded.submission_sha256.as_str() {
@@ -333,19 +379,16 @@ fn fingerprint(graded: &Graded) -> String {
 }
 
 /// What was graded, as JUnit properties.
-fn properties(graded: &Graded) -> Vec<(&'static str, String)> {
-    let mut properties = vec![("submission_sha256", graded.submission_sha256.clone())];
-    if let Some(report) = &graded.report {
-        let provenance = report.provenance.clone();
-        properties.extend([
-            ("lab", report.lab.clone()),
-            ("lab_source", provenance.source),
-            ("lab_sha256", provenance.sha256),
-            ("seed", report.seed.to_string()),
-            ("kubedrill_version", provenance.kubedrill_version),
-        ]);
-    }
-    properties
+fn properties(graded: &Graded) -> [(&'static str, String); 6] {
+    let provenance = graded.provenance.clone();
+    [
+        ("submission_sha256", graded.submission_sha256.clone()),
+        ("lab", graded.lab.clone()),
+        ("lab_source", provenance.source),
+        ("lab_sha256", provenance.sha256),
+        ("seed", graded.seed.to_string()),
+        ("kubedrill_version", provenance.kubedrill_version),
+    ]
 }
 
 /// The end of a submission's output, each line preceded by `before`; empty if there was none.
@@ -420,15 +463,16 @@ fn annotations(graded: &Graded) -> String {
             workflow_data(text)
         )
     };
+    let about = origin(graded) + &fingerprint(graded);
     let Some(report) = &graded.report else {
-        return line("warning", "no grade", &graded.trouble);
+        let text = format!("{}\n{}", graded.trouble, about.trim_end());
+        return line("warning", "no grade", &text);
     };
     let lost = report.tasks.iter().filter(|task| !task.solved());
     let said = match graded.output.is_empty() {
         true => String::new(),
         false => format!("\n{}", said(graded, "\n").trim_end()),
     };
-    let about = format!("{}.\n{}", report.origin(), fingerprint(graded));
     let notice = line("notice", &summary(graded), about.trim_end());
     let lost = lost.map(|task| {
         let level = if task.failed() { "error" } else { "warning" };
@@ -477,9 +521,17 @@ mod tests {
                 vec![check(Outcome::could_not_look("there", "night"))],
             ),
         ];
+        let provenance = Provenance {
+            source: "built-in".into(),
+            sha256: "1ab".into(),
+            kubedrill_version: "9.9".into(),
+        };
         Graded {
             submission: "a/b, c.sh".into(),
             submission_sha256: "5e".into(),
+            lab: "lab".into(),
+            seed: 1,
+            provenance: provenance.clone(),
             limits: Limits::default(),
             programs: BTreeMap::new(),
             seconds: 1.0,
@@ -487,11 +539,8 @@ mod tests {
                 lab: "lab".into(),
                 title: "Lab".into(),
                 seed: 1,
-                provenance: grade::Provenance {
-                    source: "built-in".into(),
-                    sha256: "1ab".into(),
-                    kubedrill_version: "9.9".into(),
-                },
+                provenance,
+                given: BTreeMap::new(),
                 points: 6,
                 earned_hundredths: 100,
                 tasks,

@@ -6,7 +6,7 @@ use std::{
     sync::Mutex,
 };
 
-use grade::{Report, verdict::points};
+use grade::{Provenance, Report, verdict::points};
 use lab_format::{Lab, model::Script, session::random_seed};
 
 use super::{
@@ -332,7 +332,8 @@ fn show(proof: &Proof, format: Format) {
 }
 
 fn prove(lab: &Lab, scenario: &Scenario, repeat: u32, engine: &Engine) -> Proof {
-    let mut proof = Proof::open(&lab.id, &scenario.name, repeat, lab.seed);
+    let provenance = Provenance::new(&lab.dir, &lab.sha256);
+    let mut proof = Proof::open(&lab.id, provenance, &scenario.name, repeat, lab.seed);
     let limits = Limits {
         time_limit: match scenario.promise {
             Promise::Loses(_) => TIME_LIMIT,

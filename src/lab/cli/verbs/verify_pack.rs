@@ -2,7 +2,7 @@
 
 use std::{ffi::OsString, path::Path};
 
-use grade::{Paper, verdict::points};
+use grade::{Paper, Provenance, verdict::points};
 use lab_format::Lab;
 
 use super::{
@@ -61,7 +61,8 @@ fn one(
     engine: &Engine,
     percent: u32,
 ) -> Proof {
-    let mut proof = Proof::open(&exam.pack.id, scenario, 1, seed);
+    let provenance = Provenance::new(&exam.pack.file, &exam.pack.sha256);
+    let mut proof = Proof::open(&exam.pack.id, provenance, scenario, 1, seed);
     let mut args: Vec<OsString> = vec!["exam".into(), exam.pack.file.clone().into()];
     for value in values {
         args.extend(["--set".into(), value.into()]);

@@ -7,8 +7,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use grade::Provenance;
-use lab_format::{Lab, Name, keep, standard};
+use lab_format::{Name, keep, standard};
 
 use super::Graded;
 use crate::error::{Error, status};
@@ -49,12 +48,9 @@ pub fn load(file: &Path) -> Result<Option<Graded>, Error> {
     }
 }
 
-/// Why `saved` doesn't hold for `wanted` in `lab`; `None` if it can be reused.
-pub fn difference(saved: &Graded, wanted: &Graded, lab: &Lab) -> Option<&'static str> {
-    let Some(report) = &saved.report else {
-        return Some("the result");
-    };
-    let (then, now) = (&report.provenance, Provenance::new(&lab.dir, &lab.sha256));
+/// Why `saved` doesn't hold for `wanted`; `None` if it can be reused.
+pub fn difference(saved: &Graded, wanted: &Graded) -> Option<&'static str> {
+    let (then, now) = (&saved.provenance, &wanted.provenance);
     // A rejected file has no hash, and rejecting it again costs nothing.
     let is_same_file = saved.submission == wanted.submission
         && saved.submission_sha256 == wanted.submission_sha256
@@ -62,7 +58,7 @@ pub fn difference(saved: &Graded, wanted: &Graded, lab: &Lab) -> Option<&'static
     [
         ("the submission", is_same_file),
         ("the lab", then.sha256 == now.sha256),
-        ("the seed", report.seed == lab.seed),
+        ("the seed", saved.seed == wanted.seed),
         (
             "kubedrill's version",
             then.kubedrill_version == now.kubedrill_version,
