@@ -181,15 +181,19 @@ const ARROWS: &[(&str, &[&str])] = &[
             "node/sandbox",
         ],
     ),
+    ("lab/format", &["base/etcd_line", "kube/api"]),
     (
-        "lab/format",
+        "lab/engine",
         &[
             "base/go",
             "base/etcd_line",
             "etcd/bolt",
             "etcd/wal",
             "kube/api",
+            "lab/format",
+            "lab/grade",
             "node/depot",
+            "node/image",
             "node/sandbox",
         ],
     ),
@@ -213,6 +217,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         "lab/cli",
         &[
             "base/go",
+            "lab/engine",
             "lab/format",
             "lab/grade",
             "node/image",
@@ -278,12 +283,28 @@ struct Ban {
 
 const BANS: &[Ban] = &[
     Ban {
-        crates: &["lab/cli", "lab/grade"],
+        crates: &["lab/engine"],
+        words: &[
+            "print!(",
+            "println!(",
+            "eprint!(",
+            "eprintln!(",
+            "io::stdin(",
+            "io::stdout(",
+            "io::stderr(",
+            "env::args",
+            "env::args_os",
+            "process::exit",
+        ],
+        why: "the engine returns data and events; a front end prints them and reads the arguments",
+    },
+    Ban {
+        crates: &["lab/cli", "lab/format", "lab/grade"],
         words: &["remove_dir_all", "remove_tree", "remove_session"],
         why: "only `Session::remove` and `Session::clear` delete trees: they check whose they are",
     },
     Ban {
-        crates: &["lab/format"],
+        crates: &["lab/engine"],
         words: &["remove_dir_all", "remove_tree"],
         why: "trees are deleted in session/ownership.rs",
     },
@@ -297,6 +318,7 @@ const BANS: &[Ban] = &[
             "kube/apiserver",
             "kube/component",
             "kube/kubectl",
+            "lab/engine",
             "lab/format",
             "node/kubelet",
         ],
@@ -428,6 +450,7 @@ const BANS: &[Ban] = &[
             "kube/scheduler",
             "etcd/bolt",
             "lab/cli",
+            "lab/engine",
             "etcd/server",
             "etcd/ctl",
             "lab/grade",
@@ -669,6 +692,28 @@ fn crates_use_only_what_their_arrows_allow() {
         }
     }
     none(found);
+}
+
+#[test]
+fn the_engine_depends_on_nothing_of_a_command_line() {
+    let lock = manifest("Cargo.lock");
+    let packages = lock["package"].as_array().expect("packages");
+    let mut used = BTreeSet::new();
+    let mut open = vec!["kubedrill-engine"];
+    while let Some(name) = open.pop() {
+        let versions = packages
+            .iter()
+            .filter(|one| one["name"].as_str() == Some(name));
+        let lists = versions.filter_map(|one| one.get("dependencies")?.as_array());
+        let names = lists
+            .flatten()
+            .filter_map(|one| one.as_str()?.split(' ').next());
+        open.extend(names.filter(|name| used.insert(*name)));
+    }
+    assert!(used.contains("kubedrill-grade") && used.contains("minijinja"));
+    // The sandbox colours the output of a node's `systemctl`, so only direct use counts for that.
+    let direct = names(&manifest("src/lab/engine/Cargo.toml"), "dependencies");
+    assert!(!used.contains("clap") && !direct.contains(&"owo-colors".to_owned()));
 }
 
 /// The table "The crates" of the architecture page has a row for each crate, and no other.

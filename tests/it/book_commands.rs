@@ -136,7 +136,8 @@ fn tour(pages: &[&str]) {
     let mut seen = BTreeSet::new();
     for block in pages.iter().flat_map(|page| blocks(page)) {
         // What two pages begin with is run once.
-        if !seen.insert((block.fence.clone(), block.text.clone())) {
+        let text = block.text.replace("cargo run --release --", "kubedrill");
+        if !seen.insert((block.fence.clone(), text)) {
             continue;
         }
         let option = block.fence.split_once('=');

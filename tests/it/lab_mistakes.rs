@@ -157,7 +157,9 @@ fn what_else_is_typed_wrongly_is_told() {
         .code(2)
         .stdout(contains("the lab has no tasks"));
     for name in ["a", "b"] {
-        fs::create_dir_all(home.sessions().join(name)).expect("made");
+        let session = home.sessions().join(name);
+        fs::create_dir_all(&session).expect("made");
+        fs::write(session.join(".kubedrill-session"), "").expect("marked");
     }
     let several = "several labs were started; name one of a, b";
     home.command(["stop"])

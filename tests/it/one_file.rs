@@ -61,7 +61,7 @@ fn the_program_alone_starts_and_proves_labs() {
 }
 
 #[test]
-fn labs_nearby_come_before_those_inside() {
+fn labs_nearby_never_replace_built_in_ones() {
     let home = Home::new();
     drop(alone(&home, &[]));
     let own = home.path().join("empty/labs").join(LAB);
@@ -76,6 +76,6 @@ fn labs_nearby_come_before_those_inside() {
         let line = lines.find(|line| line.split_whitespace().next() == Some(name));
         line.unwrap_or_else(|| panic!("{name}: {listed}"))
     };
-    assert!(line(LAB).contains("A cluster"), "{listed}");
+    assert!(line(LAB).contains("Back up and restore etcd"), "{listed}");
     assert!(!line("find-etcd").contains("A cluster"), "{listed}");
 }

@@ -6,8 +6,7 @@ use clap::{
     Args as Group, CommandFactory, Parser, Subcommand, ValueEnum,
     error::{ContextKind, ContextValue, ErrorKind},
 };
-
-use crate::limits::Limits;
+use engine::session;
 
 /// Hands-on practice for the CKA exam, and for anyone who runs etcd: boots a cluster in about a
 /// second, gives you a root shell on it, and grades the result.
@@ -122,7 +121,7 @@ fn name_and_value(text: &str) -> Result<(String, String), String> {
 }
 
 /// Checks that `text` names an executable file and returns its absolute path.
-pub fn program(text: &str) -> Result<PathBuf, String> {
+fn program(text: &str) -> Result<PathBuf, String> {
     let path = fs::canonicalize(text).map_err(|error| error.to_string())?;
     let metadata = fs::metadata(&path).map_err(|error| error.to_string())?;
     if metadata.is_dir() {
@@ -149,6 +148,52 @@ pub struct Engine {
     /// Use this kubectl instead of the built-in one
     #[arg(long, value_name = "PATH", value_parser = program)]
     pub kubectl: Option<PathBuf>,
+}
+
+impl Engine {
+    pub fn overrides(&self) -> session::Engine {
+        let named = [
+            ("etcd", &self.etcd),
+            ("etcdctl", &self.etcdctl),
+            ("etcdutl", &self.etcdutl),
+            ("kubectl", &self.kubectl),
+        ];
+        let given = named
+            .into_iter()
+            .filter_map(|(name, path)| Some((name.to_owned(), path.clone()?)));
+        session::Engine {
+            binaries: given.collect(),
+        }
+    }
+}
+
+/// Limits for a script on standard input. 0 means no limit.
+#[derive(Debug, Clone, Copy, Group)]
+pub struct Limits {
+    /// Stop a script after this time, then grade; 0 for no limit
+    #[arg(long, value_name = "SECONDS", default_value_t = 0)]
+    pub time_limit: u64,
+    /// Stop a script after this much output, then grade; 0 for no limit
+    #[arg(long, value_name = "MIB", default_value_t = 0)]
+    pub output_limit: u64,
+    /// Stop the nodes without grading if their processes and in-memory files use more memory than
+    /// this; 0 for no limit
+    #[arg(long, value_name = "MIB", default_value_t = 0)]
+    pub memory_limit: u64,
+    /// Stop the nodes without grading if their files use more space than this; 0 for no limit
+    #[arg(long, value_name = "MIB", default_value_t = 0)]
+    pub disk_limit: u64,
+}
+
+impl From<Limits> for engine::limits::Limits {
+    fn from(limits: Limits) -> Self {
+        Self {
+            time_limit: limits.time_limit,
+            output_limit: limits.output_limit,
+            memory_limit: limits.memory_limit,
+            disk_limit: limits.disk_limit,
+        }
+    }
 }
 
 #[derive(Debug, Group)]

@@ -2,93 +2,57 @@
 
 use std::{
     ffi::OsString,
-    io::{self, BufRead, BufReader, Write},
+    io::{self, IsTerminal},
     path::{Path, PathBuf},
     process::ExitCode,
     time::{Duration, Instant},
 };
 
+use engine::{
+    control::{self, Request, Response},
+    exam::ExamCommand,
+    provision::LAB_DIR,
+    session::Session,
+};
+
+use crate::{
+    args,
+    error::{Error, status},
+    events,
+    page::Page,
+    question, render,
+};
+
 /// How long to keep retrying while a lab is starting.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-use lab_format::{provision::LAB_DIR, session::Session};
-use serde::Deserialize;
-
-use crate::{
-    args, clock,
-    error::{Error, status},
-    looking::Looking,
-    page::Page,
-    question,
-    serve::{self, Answer, Progress, Request},
-};
-
-/// One line of a lab's response.
-#[derive(Debug, Deserialize)]
-#[serde(untagged)]
-enum Line {
-    Answer(Answer),
-    Progress(Progress),
-}
-
-/// Sends `request` to the lab at `socket` and prints the answer. If the lab wants confirmation,
-/// asks the user and, on yes, sends the request again.
-///
-/// # Errors
-/// Nothing is listening on the socket, or the answer is malformed.
-pub fn ask(socket: &Path, request: &Request) -> io::Result<Asked> {
-    let answer = exchange(socket, request)?;
-    print!("{}", answer.text);
-    if !answer.trouble.is_empty() {
-        let page = Page::for_stdout();
-        eprintln!(
-            "{}",
-            page.text("", &format!("kubedrill: {}", answer.trouble))
-        );
-    }
-    if answer.question.is_empty() {
-        return Ok(Asked::Done(answer.status));
-    }
-    if !question::sure(&answer.question) {
-        eprintln!("Nothing was changed.");
-        return Ok(Asked::No);
-    }
-    let sure = Request {
-        can_ask: false,
-        task: request.task.clone(),
-        word: request.word.clone(),
-        ..*request
+/// Sends `request` to the lab at `socket`, prints the response and returns the exit status. If the
+/// lab wants confirmation, asks the user and, on yes, sends the request again.
+fn ask(socket: &Path, request: &Request, as_json: bool) -> io::Result<u8> {
+    let reply = match as_json {
+        true => control::send(socket, request, &|_| ())?,
+        false => events::with_progress("checking", |on_event| {
+            control::send(socket, request, on_event)
+        })?,
     };
-    ask(socket, &sure)
-}
-
-/// The outcome of a request.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Asked {
-    Done(u8),
-    /// The user didn't confirm.
-    No,
-}
-
-fn exchange(socket: &Path, request: &Request) -> io::Result<Answer> {
-    let mut stream = serve::connect(socket)?;
-    serde_json::to_writer(&mut stream, request)?;
-    stream.write_all(b"\n")?;
-    // No progress line with JSON output.
-    let looking = (!request.json).then(|| Looking::on_stderr("checking"));
-    let mut lines = BufReader::new(&stream);
-    loop {
-        let mut line = String::new();
-        lines.read_line(&mut line)?;
-        match serde_json::from_str(&line)? {
-            Line::Answer(answer) => return Ok(answer),
-            Line::Progress(progress) => {
-                if let Some(line) = &looking {
-                    line.at(&progress.looking);
-                }
-            }
+    if let (Response::Confirm(question), Request::Leave { command, .. }) =
+        (&reply.response, request)
+    {
+        if !question::sure(question) {
+            eprintln!("Nothing was changed.");
+            return Ok(status::NOT_SOLVED);
         }
+        let (command, can_ask) = (command.clone(), false);
+        return ask(socket, &Request::Leave { command, can_ask }, as_json);
     }
+    let mut page = Page::for_stdout();
+    page.paint.on &= !reply.no_color;
+    let output = render::response(reply.response, as_json, page).map_err(io::Error::other)?;
+    print!("{}", output.stdout);
+    if !output.error.is_empty() {
+        eprintln!("{}", page.text("", &format!("kubedrill: {}", output.error)));
+    }
+    Ok(output.status)
 }
 
 /// Sends `request` to the process that runs `session`, waiting for it if the lab is still starting.
@@ -96,32 +60,43 @@ fn exchange(socket: &Path, request: &Request) -> io::Result<Answer> {
 ///
 /// # Errors
 /// The lab doesn't respond.
-pub fn ask_running(session: &Session, request: &Request) -> Result<u8, Error> {
+pub fn ask_running(session: &Session, request: &Request, as_json: bool) -> Result<u8, Error> {
     let begun = Instant::now();
     loop {
-        match ask(&session.socket(), request) {
+        match ask(&session.socket(), request, as_json) {
             Err(_) if begun.elapsed() < PATIENCE && session.is_running() => {
                 std::thread::sleep(Duration::from_millis(50));
             }
             other => {
-                let path = session.socket();
-                let asked = other.map_err(|source| Error::Io {
+                return other.map_err(|source| Error::Io {
                     what: "reach the lab at",
-                    path,
+                    path: session.socket(),
                     source,
-                })?;
-                return Ok(match asked {
-                    Asked::Done(status) => status,
-                    Asked::No => status::NOT_SOLVED,
                 });
             }
         }
     }
 }
 
+/// The request for the lab command `name`; `None` if there is no such command.
+fn request(name: &str, argument: Option<String>) -> Option<Request> {
+    let command = match name {
+        "check" => return Some(Request::Check(argument)),
+        "task" => return Some(Request::Task(argument)),
+        "hint" => return Some(Request::Hint(argument)),
+        "next" => ExamCommand::Next,
+        "skip" => ExamCommand::Skip,
+        "goto" => ExamCommand::Goto(argument),
+        "finish" => ExamCommand::Finish,
+        _ => return None,
+    };
+    let can_ask = io::stdin().is_terminal() && io::stderr().is_terminal();
+    Some(Request::Leave { command, can_ask })
+}
+
 /// Whether `name` is one of the lab commands that nodes have, such as `check`.
 pub fn is_word(name: &str) -> bool {
-    matches!(name, "check" | "task" | "hint") || clock::leaves(name)
+    WORDS.contains(&name)
 }
 
 /// Whether this process runs on a node, where `kubedrill` has only the lab commands.
@@ -137,13 +112,12 @@ pub fn run_on_node(mut args: Vec<OsString>) -> ExitCode {
         args.remove(0);
         return run_word(args);
     }
-    let request = Request::new("words", None);
-    let text = match exchange(&socket_of_node(), &request) {
-        Ok(answer) => answer.text,
-        Err(_) => "This node's lab is not responding. Run kubedrill in another terminal on your\n\
-             own machine.\n"
-            .to_owned(),
-    };
+    let reply = control::send(&socket_of_node(), &Request::Mode, &|_| ()).ok();
+    let output =
+        reply.and_then(|reply| render::response(reply.response, false, Page::for_stdout()).ok());
+    let silent = "This node's lab is not responding. Run kubedrill in another terminal on your\n\
+                  own machine.\n";
+    let text = output.map_or(silent.to_owned(), |output| output.stdout);
     if matches!(word.as_deref(), Some("help" | "--help" | "-h")) {
         print!("{text}");
         return ExitCode::SUCCESS;
@@ -186,18 +160,16 @@ pub fn run_word(args: Vec<OsString>) -> ExitCode {
         );
         return ExitCode::from(status::USAGE);
     }
-    let request = Request {
-        json,
-        ..Request::new(&word, rest.pop())
+    let Some(request) = request(&word, rest.pop()) else {
+        return ExitCode::from(status::USAGE);
     };
-    match ask(&socket_of_node(), &request) {
+    match ask(&socket_of_node(), &request, json) {
         // Block until the node shuts down, so that the shell doesn't read input meant for the next
         // lab.
-        Ok(Asked::Done(status::DONE)) if clock::leaves(&request.word) => loop {
+        Ok(status::DONE) if matches!(request, Request::Leave { .. }) => loop {
             std::thread::park();
         },
-        Ok(Asked::Done(status)) => ExitCode::from(status),
-        Ok(Asked::No) => ExitCode::from(status::NOT_SOLVED),
+        Ok(status) => ExitCode::from(status),
         Err(error) => {
             eprintln!("kubedrill: the lab is not responding: {error}");
             ExitCode::from(status::COULD_NOT_LOOK)

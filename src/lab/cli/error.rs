@@ -1,111 +1,18 @@
-//! Errors, with their messages and exit statuses.
+//! Prints errors.
 
-use std::{io, path::PathBuf};
+pub use engine::error::{Error, status};
+use lab_format::LoadError;
 
-use lab_format::{InvalidName, LoadError};
+use crate::{diagnostic, page::Page, paint::Paint};
 
-use crate::{diagnostic, host::Lack, page::Page, paint::Paint, tools::Missing};
-
-/// The exit statuses.
-pub mod status {
-    pub const DONE: u8 = 0;
-    pub const NOT_SOLVED: u8 = 1;
-    pub const USAGE: u8 = 2;
-    pub const COULD_NOT_LOOK: u8 = 3;
-    pub const HOST: u8 = 4;
-    pub const FAILED: u8 = 5;
-}
-
-/// Why a command failed.
-#[derive(Debug, thiserror::Error)]
-pub enum Error {
-    #[error("{0}")]
-    Usage(String),
-    #[error(transparent)]
-    Name(#[from] InvalidName),
-    #[error(transparent)]
-    Load(#[from] LoadError),
-    #[error(transparent)]
-    Session(#[from] lab_format::session::Error),
-    #[error(transparent)]
-    Provision(#[from] lab_format::provision::Error),
-    #[error(transparent)]
-    Sandbox(#[from] sandbox::Error),
-    #[error(transparent)]
-    Grade(#[from] grade::GradeError),
-    /// A setup step failed.
-    #[error("{step} failed on {node}, with {status}\n{output}")]
-    Setup {
-        step: String,
-        node: String,
-        status: String,
-        output: String,
-    },
-    /// A setup step timed out and was killed.
-    #[error(
-        "{step} timed out on {node} after {seconds} s. Its output so far:\n{}",
-        if output.is_empty() { "(nothing)" } else { output.as_str() }
-    )]
-    Endless {
-        step: String,
-        node: String,
-        seconds: u32,
-        output: String,
-    },
-    /// A lab, or an exam with such labs, needs more users than this host can map.
-    #[error(
-        "{0} requires users other than root, but this machine can map only one: install \
-         newuidmap (package uidmap) and give yourself a range in /etc/subuid"
-    )]
-    NoUsers(String),
-    /// This machine is too small for labs, or not set up for them.
-    #[error(transparent)]
-    Host(#[from] Lack),
-    /// A lab's scripts use programs that aren't installed.
-    #[error("{what} requires programs that are not installed: {}", missing.advice())]
-    NoTools { what: String, missing: Missing },
-    #[error("could not {what} {}: {source}", path.display())]
-    Io {
-        what: &'static str,
-        path: PathBuf,
-        source: io::Error,
-    },
-    #[error("{0}")]
-    Failed(String),
-}
-
-impl From<sandbox::Preflight> for Error {
-    fn from(error: sandbox::Preflight) -> Self {
-        Self::Sandbox(error.into())
-    }
-}
-
-impl Error {
-    pub fn status(&self) -> u8 {
-        match self {
-            Self::Usage(_) | Self::Name(_) | Self::Load(_) => status::USAGE,
-            Self::Session(
-                lab_format::session::Error::Missing(_) | lab_format::session::Error::Busy(_),
-            ) => status::USAGE,
-            Self::Sandbox(sandbox::Error::Preflight(_))
-            | Self::NoUsers(_)
-            | Self::Host(_)
-            | Self::Session(lab_format::session::Error::Closed { .. })
-            | Self::NoTools { .. } => status::HOST,
-            Self::Grade(_) => status::COULD_NOT_LOOK,
-            _ => status::FAILED,
+/// Prints `error` to standard error, with source snippets for errors in a lab file.
+pub fn show(error: &Error) {
+    if let Error::Load(LoadError::Mistakes(mistakes)) = error {
+        for mistake in mistakes {
+            eprintln!("{}\n", diagnostic::render(mistake, Paint::for_stderr()));
         }
     }
-
-    /// Prints the error to standard error, with source snippets for errors in a lab file.
-    pub fn show(&self) {
-        if let Self::Load(LoadError::Mistakes(mistakes)) = self {
-            for mistake in mistakes {
-                eprintln!("{}\n", diagnostic::render(mistake, Paint::for_stderr()));
-            }
-        }
-        tell(&self.to_string());
-    }
+    tell(&error.to_string());
 }
 
 /// Prints an error message to standard error. Only the first line is wrapped, because the rest is

@@ -16,7 +16,11 @@ use std::{
     time::{Duration, Instant},
 };
 
-use lab_format::{Name, session::Session};
+use engine::{
+    host::{self, PARENT},
+    session::Session,
+};
+use lab_format::Name;
 use nix::{
     errno::Errno,
     sys::{
@@ -32,11 +36,7 @@ use signal_hook::{
     iterator::Signals,
 };
 
-use crate::{
-    error::{self, Error},
-    host::PARENT,
-    stage,
-};
+use crate::error::{self, Error};
 
 /// Environment variable that makes kubedrill delete the session directory in its only argument. The
 /// value is the status to exit with.
@@ -129,7 +129,7 @@ fn await_children() {
 pub fn clean_up(args: &[OsString]) -> Option<u8> {
     let status = env::var(CLEAN_UP).ok()?.parse().ok()?;
     let dir = Path::new(args.get(1)?);
-    let (home, name) = (stage::home().ok()?, Name::from_dir(dir).ok()?);
+    let (home, name) = (host::home().ok()?, Name::from_dir(dir).ok()?);
     let sessions = [Session::at(&home, &name), Session::for_exam(&home, &name)];
     let session = sessions.into_iter().find(|one| one.dir() == dir)?;
     let begun = Instant::now();

@@ -8,33 +8,23 @@
 mod talk;
 
 mod args;
-mod breaking;
 mod client;
-mod clock;
 mod diagnostic;
 mod error;
+mod events;
 mod find;
 mod fit;
-mod host;
 mod input;
 mod interrupt;
-mod limits;
-mod looking;
-mod looks;
+mod log;
 mod page;
 mod paint;
+mod progress_line;
 mod question;
-mod reboot;
 mod render;
-mod script;
 mod script_output;
-mod serve;
-mod sitting;
-mod stage;
 mod template_worker;
-mod tools;
 mod verbs;
-mod waiting;
 
 use std::{ffi::OsString, process::ExitCode};
 
@@ -72,15 +62,17 @@ pub fn run(args: Vec<OsString>, labs: lab_format::standard::Files) -> ExitCode {
             });
         }
     };
-    let result = find::check_environment().and_then(|()| match args.verb {
-        Some(verb) => verbs::run(verb),
-        None => verbs::standing(args.format),
-    });
+    let result = log::init()
+        .and_then(|()| find::check_environment())
+        .and_then(|()| match args.verb {
+            Some(verb) => verbs::run(verb),
+            None => verbs::standing(args.format),
+        });
     interrupt::yield_to_signal();
     match result {
         Ok(status) => ExitCode::from(status),
         Err(error) => {
-            error.show();
+            error::show(&error);
             ExitCode::from(error.status())
         }
     }

@@ -27,14 +27,6 @@ impl Paint {
         }
     }
 
-    /// A client's preference, unless NO_COLOR is set here: a node's shell doesn't inherit the
-    /// environment in which its lab was started.
-    pub fn elsewhere(wanted: bool) -> Self {
-        Self {
-            on: wanted && !Self::is_unwanted(),
-        }
-    }
-
     fn is_unwanted() -> bool {
         env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
     }

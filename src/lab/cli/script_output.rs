@@ -119,15 +119,3 @@ impl Stream {
         Some(count)
     }
 }
-
-/// The last `max_bytes` of a file of output, which a script may have made very long.
-///
-/// # Errors
-/// It can't be read.
-pub fn tail(file: &mut File, max_bytes: u64) -> io::Result<String> {
-    let start = file.metadata()?.len().saturating_sub(max_bytes);
-    io::Seek::seek(file, io::SeekFrom::Start(start))?;
-    let mut bytes = Vec::new();
-    file.take(max_bytes).read_to_end(&mut bytes)?;
-    Ok(String::from_utf8_lossy(&bytes).into_owned())
-}

@@ -1,140 +1,183 @@
-//! Faults: what is broken on a node after the grader has recorded the initial state and before the
-//! lab opens. This module computes file contents and scripts; the caller does the IO.
+//! `[[fault]]`: its keys and their validation.
 
-use kube_api::certificate;
+use std::net::SocketAddr;
 
-mod damage;
-mod definition;
-mod files;
-mod relay;
+use schemars::JsonSchema;
+use serde::Deserialize;
 
-pub use definition::{Fault, FaultKind};
-pub use files::{Contents, apply};
+use crate::{defaults, table::Table};
 
-/// The size limit for the files that faults change, which are held in memory.
-pub const MAX_FILE_BYTES: usize = 512 << 20;
-
-/// A script to run on the node as root after the fault's files are written.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Step {
-    /// For `bash -c`.
-    pub script: &'static str,
-    /// Its `$1`, `$2`…
-    pub words: Vec<String>,
+/// Something to break before the lab opens. It has these keys, and those of exactly one kind.
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[schemars(extend("x-rule" = "lab::fault"))]
+pub struct Fault {
+    /// The node to break. Defaults to the first node.
+    #[serde(default)]
+    pub node: String,
+    #[schemars(skip)]
+    pub kind: FaultKind,
+    /// A process name. The lab opens only after the running processes of that name have exited.
+    #[serde(default)]
+    pub ends: String,
+    /// A process name. Such processes are paused while the fault is injected, and then killed
+    /// with SIGKILL.
+    #[serde(default)]
+    pub kills: String,
+    /// A template that produces `true` or `false`: whether to inject the fault in this run.
+    #[serde(default = "always")]
+    when: String,
 }
 
-/// Why a fault can't be injected: the node is not as the lab file assumes.
-#[derive(Debug, thiserror::Error)]
-pub enum FaultError {
-    #[error("{file} has no flag {flag}")]
-    NoFlag { file: String, flag: String },
-    #[error("{file} does not contain {text:?}")]
-    NoText { file: String, text: String },
-    #[error("{0} is not a text file")]
-    NoUtf8(String),
-    #[error("{0} would be larger than {limit} MiB", limit = MAX_FILE_BYTES >> 20)]
-    TooLarge(String),
-    #[error("{file}: {source}")]
-    Certificate {
-        file: String,
-        source: certificate::CertificateError,
+fn always() -> String {
+    "true".into()
+}
+
+/// What a fault does. Each variant has a key with its own name, which selects it.
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum FaultKind {
+    /// Sets, adds or removes a flag in a static Pod's command.
+    Flag {
+        /// The path of the manifest.
+        manifest: String,
+        /// The flag, such as `--data-dir`.
+        flag: String,
+        /// The new value. Without one, the flag is removed.
+        value: Option<String>,
     },
-    #[error("{file} can't be damaged: {reason}")]
-    Damage { file: String, reason: String },
-    #[error("{file} does not listen on port {port} at any address other than 127.0.0.1")]
-    NoPort { file: String, port: u16 },
+    /// Replaces text in a file.
+    Text {
+        /// The path of the file.
+        file: String,
+        /// The text to find. Every occurrence is replaced.
+        #[serde(rename = "text")]
+        find: String,
+        /// The replacement. By default the text is removed.
+        #[serde(default)]
+        becomes: String,
+    },
+    /// Replaces a certificate with one that expired yesterday.
+    Expired {
+        /// The path of the certificate. The `.key` file next to it is replaced too.
+        #[serde(rename = "expired")]
+        certificate: String,
+    },
+    /// Replaces a certificate with one from a different CA of the same name.
+    Foreign {
+        /// The path of the certificate. The `.key` file next to it is replaced too.
+        #[serde(rename = "foreign")]
+        certificate: String,
+    },
+    /// Truncates a file.
+    Truncated {
+        /// The path of the file.
+        #[serde(rename = "truncated")]
+        file: String,
+        /// How much of the file to keep.
+        #[serde(default = "defaults::number::<50>")]
+        #[schemars(range(max = 99))]
+        percent: u32,
+    },
+    /// Flips a bit in a file.
+    Flipped {
+        /// The path of the file.
+        #[serde(rename = "flipped")]
+        file: String,
+        /// Text in the file. The first byte of its last occurrence is changed.
+        at: String,
+    },
+    /// Kills processes.
+    Killed {
+        /// The name of the processes.
+        #[serde(rename = "killed")]
+        process: String,
+    },
+    /// Simulates a lost disk by emptying a directory.
+    Lost {
+        /// The path of the directory.
+        #[serde(rename = "lost")]
+        directory: String,
+    },
+    /// Corrupts one of etcd's files so that the member fails to start: zeroes a page of keys in a
+    /// database, or flips a bit in the middle of a log segment.
+    Damaged {
+        /// The path of the database or `.wal` file.
+        #[serde(rename = "damaged")]
+        file: String,
+    },
+    /// Routes a port's traffic over a slow or cut line. The relay `peer-link`, configured in
+    /// `/etc/peer-link.conf`, takes over the address, and the original listener moves to 127.0.0.1.
+    Line {
+        /// The port.
+        #[serde(rename = "line")]
+        #[schemars(range(min = 1))]
+        port: u16,
+        /// The listener's unit file or manifest. A unit is restarted.
+        file: String,
+        /// How long the line holds back replies before sending them all at once. Can be a template.
+        #[serde(default)]
+        #[schemars(range(max = 60_000), extend("type" = ["integer", "string"]))]
+        hold_ms: u32,
+        /// Blocks all traffic in both directions.
+        #[serde(default)]
+        cut: bool,
+    },
+    /// Occupies an address with a leftover relay that leads nowhere. If a process is already
+    /// listening there, name it in `kills`.
+    Taken {
+        /// The address, as `IP:PORT`.
+        #[serde(rename = "taken")]
+        address: String,
+        /// The name of the relay's unit, which is configured in `/etc/NAME.conf`.
+        by: String,
+    },
+    /// Fills etcd until it raises the NOSPACE alarm. An earlier `flag` fault must have lowered the
+    /// quota to a few MiB.
+    Exhausted {
+        /// The key to write to.
+        #[serde(rename = "exhausted")]
+        key: String,
+    },
 }
 
-/// The files that a fault reads and writes on its node.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Files {
-    /// Absolute paths.
-    pub reads: Vec<String>,
-    /// Paths in the order of [`apply`]'s results, each with the mode it gets if it is replaced.
-    pub writes: Vec<(String, u32)>,
-}
+impl Fault {
+    /// Whether the fault is part of this run.
+    pub(crate) fn applies(&self) -> bool {
+        self.when.eq_ignore_ascii_case("true")
+    }
 
-/// The path, without extension, of the CA that signs a certificate in kubeadm's layout.
-fn authority_of(certificate: &str) -> &'static str {
-    if certificate.ends_with("/apiserver-etcd-client.crt") || certificate.contains("/pki/etcd/") {
-        "/etc/kubernetes/pki/etcd/ca"
-    } else if certificate.contains("front-proxy") {
-        "/etc/kubernetes/pki/front-proxy-ca"
-    } else {
-        "/etc/kubernetes/pki/ca"
+    pub(crate) fn validate(&self, table: &Table<'_>) {
+        if !self.applies() && !self.when.eq_ignore_ascii_case("false") {
+            let message = format!("`when` is `{}`", self.when);
+            let label = "expected a template that produces true or false";
+            table.error("when", "lab::when", &message, label);
+        }
+        let (key, path) = match &self.kind {
+            FaultKind::Flag { manifest, .. } => ("manifest", manifest),
+            FaultKind::Text { file, .. } | FaultKind::Line { file, .. } => ("file", file),
+            FaultKind::Expired { certificate } => ("expired", certificate),
+            FaultKind::Foreign { certificate } => ("foreign", certificate),
+            FaultKind::Truncated { file, .. } => ("truncated", file),
+            FaultKind::Flipped { file, .. } => ("flipped", file),
+            FaultKind::Lost { directory } => ("lost", directory),
+            FaultKind::Damaged { file } => ("damaged", file),
+            FaultKind::Taken { address, by } => return validate_relay(table, address, by),
+            FaultKind::Killed { .. } | FaultKind::Exhausted { .. } => return,
+        };
+        table.require_absolute(key, path);
     }
 }
 
-fn key_of(certificate: &str) -> String {
-    let stem = certificate.strip_suffix(".crt").unwrap_or(certificate);
-    format!("{stem}.key")
-}
-
-impl FaultKind {
-    /// Which files it reads and writes.
-    pub fn files(&self) -> Files {
-        let one = |file: &String, mode| Files {
-            reads: vec![file.clone()],
-            writes: vec![(file.clone(), mode)],
-        };
-        match self {
-            Self::Flag { manifest, .. } => one(manifest, 0o600),
-            Self::Text { file, .. } => one(file, 0o600),
-            Self::Truncated { file, .. } | Self::Flipped { file, .. } | Self::Damaged { file } => {
-                one(file, 0o600)
-            }
-            Self::Line { file, .. } => Files {
-                reads: vec![file.clone()],
-                writes: relay::written("peer-link")
-                    .into_iter()
-                    .chain([(file.clone(), relay::mode(file))])
-                    .collect(),
-            },
-            Self::Taken { by, .. } => Files {
-                reads: Vec::new(),
-                writes: relay::written(by).to_vec(),
-            },
-            Self::Expired { certificate } | Self::Foreign { certificate } => {
-                let authority = authority_of(certificate);
-                Files {
-                    reads: vec![
-                        certificate.clone(),
-                        format!("{authority}.crt"),
-                        format!("{authority}.key"),
-                    ],
-                    writes: vec![(certificate.clone(), 0o644), (key_of(certificate), 0o600)],
-                }
-            }
-            Self::Killed { .. } | Self::Lost { .. } | Self::Exhausted { .. } => Files {
-                reads: Vec::new(),
-                writes: Vec::new(),
-            },
-        }
+fn validate_relay(table: &Table<'_>, address: &str, unit: &str) {
+    if address.parse::<SocketAddr>().is_err() {
+        let message = format!("`{address}` is not a valid address");
+        let label = "expected an IP address and a port, such as 127.0.0.1:2379";
+        table.error("taken", "lab::address", &message, label);
     }
-
-    /// The script to run after the files are written, if any. `kills` is [`Fault::kills`].
-    pub fn step(&self, kills: &str) -> Option<Step> {
-        let step = |script, words: &[&str]| {
-            let words = words.iter().map(|word| (*word).to_owned()).collect();
-            Some(Step { script, words })
-        };
-        match self {
-            Self::Killed { process } => step(include_str!("fault/killed.sh"), &[process]),
-            Self::Lost { directory } => step(include_str!("fault/lost.sh"), &[directory]),
-            Self::Exhausted { key } => step(include_str!("fault/exhausted.sh"), &[key]),
-            Self::Line { file, cut, .. } => {
-                let served = relay::unit_of(file).unwrap_or_default();
-                let cut = if *cut { "cut" } else { "" };
-                step(relay::SCRIPT, &["peer-link.service", kills, served, cut])
-            }
-            Self::Taken { by, .. } => step(relay::SCRIPT, &[&format!("{by}.service"), kills, ""]),
-            Self::Flag { .. }
-            | Self::Text { .. }
-            | Self::Expired { .. }
-            | Self::Foreign { .. }
-            | Self::Truncated { .. }
-            | Self::Flipped { .. }
-            | Self::Damaged { .. } => None,
-        }
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
+    if !unit.bytes().all(is_plain) {
+        let message = format!("`{unit}` is not a valid unit name");
+        let label = "expected letters, digits, `-` and `_`, without `.service`";
+        table.error("by", "lab::name", &message, label);
     }
 }

@@ -1,7 +1,6 @@
-//! The lab format and its errors, variables, sessions and best results on disk, and the kubeadm
-//! layout that a lab's nodes start with.
+//! The lab format: its types, its reader and its errors.
 //!
-//! Probes and scoring belong in `grade`, and processes in `sandbox`.
+//! Probes and scoring belong in `grade`, and whatever runs a lab in `engine`.
 #![forbid(unsafe_code)]
 
 mod cluster;
@@ -15,13 +14,10 @@ pub mod names;
 pub mod order;
 pub mod pack;
 mod parse;
-pub mod progress;
-pub mod provision;
 mod read;
 pub mod reference;
 pub mod schema;
 mod scripts;
-pub mod session;
 pub mod standard;
 mod summary;
 mod syntax;

@@ -398,7 +398,7 @@ impl Reader {
 /// The first character of `text` that could control a terminal.
 pub(crate) fn control_character(text: &str) -> Option<char> {
     text.chars()
-        .find(|one| one.is_control() && !matches!(one, '\n' | '\t'))
+        .find(|one| one.is_control() && !matches!(one, '\n' | '\r' | '\t'))
 }
 
 /// Looks at every key and value of `table`, which is nested `depth` deep. Returns `None` after

@@ -70,8 +70,8 @@ impl Summaries {
         let names = items.as_array().into_iter().flatten();
         let mut names = names.filter_map(|item| item["lab"].as_str()?.parse::<Name>().ok());
         let needs_users = |name: Name| {
-            self.lab(&pack::shelf(file).join(name))
-                .is_some_and(|lab| lab.users)
+            let (shelf, dir) = (pack::shelf(file), pack::shelf(file).join(name));
+            standard::is_inside(shelf, &dir) && self.lab(&dir).is_some_and(|lab| lab.users)
         };
         Some(Summary {
             users: names.any(needs_users),

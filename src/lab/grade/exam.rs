@@ -5,10 +5,11 @@ use std::{
     fs,
     io::{self, BufRead, BufReader, Write},
     net::Ipv4Addr,
+    path::Path,
     process::{Command, Stdio},
 };
 
-use lab_format::{Lab, model::Check, session::Session};
+use lab_format::{Lab, model::Check};
 use sandbox::Fabric;
 
 use crate::{
@@ -19,6 +20,16 @@ use crate::{
 
 /// The argument that makes kubedrill run as the grader process.
 pub const APPLET: &str = "grade-inside";
+
+/// The files that the grader expects in its directory.
+pub const CERTIFICATE_FILES: [&str; 6] = [
+    "etcd-ca.crt",
+    "etcd-client.crt",
+    "etcd-client.key",
+    "api-ca.crt",
+    "api-client.crt",
+    "api-client.key",
+];
 
 /// Why a lab could not be graded.
 #[derive(Debug, thiserror::Error)]
@@ -47,10 +58,10 @@ pub struct Scene {
 /// etcd or the API server is unreachable.
 pub fn record_facts(
     fabric: &Fabric,
-    session: &Session,
+    grader_dir: &Path,
     scene: &Scene,
 ) -> Result<Facts, GradeError> {
-    match send(fabric, session, scene, None, Vec::new(), &|_| ())? {
+    match send(fabric, grader_dir, scene, None, Vec::new(), &|_| ())? {
         Answer::Facts(facts) => Ok(facts),
         Answer::Trouble(reason) => Err(GradeError::Trouble(reason)),
         _ => Err(GradeError::Trouble(
@@ -66,7 +77,7 @@ pub fn record_facts(
 /// The grader process failed. Individual checks that could not be made are in the report.
 pub fn grade(
     fabric: &Fabric,
-    session: &Session,
+    grader_dir: &Path,
     scene: &Scene,
     facts: &Facts,
     lab: &Lab,
@@ -79,7 +90,7 @@ pub fn grade(
         .flat_map(|task| task.checks.clone())
         .collect();
     let facts = Some(facts.clone());
-    let mut outcomes = match send(fabric, session, scene, facts, checks, looking)? {
+    let mut outcomes = match send(fabric, grader_dir, scene, facts, checks, looking)? {
         Answer::Outcomes(outcomes) => outcomes.into_iter(),
         Answer::Trouble(reason) => return Err(GradeError::Trouble(reason)),
         _ => return Err(GradeError::Trouble("the grader returned no results".into())),
@@ -158,7 +169,7 @@ fn report(lab: &Lab, tasks: Vec<TaskReport>) -> Report {
 
 fn send(
     fabric: &Fabric,
-    session: &Session,
+    grader_dir: &Path,
     scene: &Scene,
     facts: Option<Facts>,
     checks: Vec<Check>,
@@ -166,12 +177,12 @@ fn send(
 ) -> Result<Answer, GradeError> {
     let names: Vec<String> = checks.iter().map(|check| check.name.clone()).collect();
     let mut certificates = Certificates::new();
-    for name in lab_format::provision::GRADER_FILES {
-        let text = fs::read_to_string(session.grader_dir().join(name))?;
+    for name in CERTIFICATE_FILES {
+        let text = fs::read_to_string(grader_dir.join(name))?;
         certificates.insert(name.to_owned(), text);
     }
     let assignment = Assignment {
-        fabric_dir: session.fabric_dir(),
+        fabric_dir: fabric.session_dir().to_owned(),
         certificates,
         addresses: scene.addresses.clone(),
         control_plane: scene.control_plane.clone(),

@@ -114,6 +114,29 @@ impl TaskReport {
         report
     }
 
+    /// One sentence for each check that didn't pass.
+    pub fn findings(&self) -> Vec<String> {
+        self.checks
+            .iter()
+            .filter_map(|check| match &check.outcome {
+                Outcome::Passed { .. } => None,
+                Outcome::Failed {
+                    found,
+                    expected,
+                    place,
+                } => Some(format!(
+                    "{}: found {}, expected {expected} ({place})",
+                    check.name,
+                    // Program output may have trailing whitespace.
+                    found.trim_end()
+                )),
+                Outcome::CouldNotLook { reason, place } => {
+                    Some(format!("{}: could not check {place}: {reason}", check.name))
+                }
+            })
+            .collect()
+    }
+
     /// Whether every check passed.
     pub fn solved(&self) -> bool {
         self.checks

@@ -3,10 +3,10 @@
 
 use std::{fmt::Write, time::Duration};
 
+use engine::view::{LabView, Pace, TaskView};
 use grade::{Outcome, Report, TaskReport, verdict::CheckReport, verdict::points};
-use lab_format::{Lab, Order, model::Task};
 
-use super::tasks::{Pace, spread, time_left};
+use super::tasks::time_left;
 use crate::{
     fit::{Part, fit},
     page::Page,
@@ -16,7 +16,7 @@ use crate::{
 /// The grade of a lab in progress.
 pub struct Graded<'a> {
     pub report: &'a Report,
-    pub lab: &'a Lab,
+    pub lab: &'a LabView,
     pub pace: &'a Pace,
     pub page: Page,
 }
@@ -203,18 +203,16 @@ fn score_of(task: &TaskReport) -> String {
 }
 
 /// Suggests the next lab; empty until this one is solved.
-pub fn lead_on(report: &Report, lab: &Lab, page: Page) -> String {
+pub fn lead_on(report: &Report, lab: &LabView, page: Page) -> String {
     if !report.solved() {
         return String::new();
     }
-    let shelf = lab.dir.parent().unwrap_or(&lab.dir);
-    // If `order.toml` is invalid, suggest nothing. `list` reports the error.
-    let order = Order::load(shelf).unwrap_or_default();
-    let next = order
-        .after(&lab.id)
-        .filter(|next| lab_format::standard::is_file(&shelf.join(next).join("lab.toml")))
+    let next = lab
+        .next
+        .as_ref()
         .map(|next| format!("Next: `kubedrill start {next}`."));
-    let others = (!lab.solutions.is_empty())
+    let others = lab
+        .has_solution
         .then(|| format!("To watch a solution: `kubedrill play {}`.", lab.id));
     let parts: Vec<String> = next.into_iter().chain(others).collect();
     match parts.is_empty() {
@@ -244,7 +242,7 @@ pub fn score(report: &Report, page: Page) -> String {
 }
 
 /// The full report. With `lab`, it includes node names and, once solved, the review.
-pub fn report(report: &Report, lab: Option<&Lab>, page: Page) -> String {
+pub fn report(report: &Report, lab: Option<&LabView>, page: Page) -> String {
     let mut text = String::new();
     for task in &report.tasks {
         let asked = lab.and_then(|lab| lab.tasks.iter().find(|one| one.id == task.id));
@@ -278,7 +276,7 @@ pub(super) fn verdict(task: &TaskReport, paint: Paint) -> String {
 }
 
 /// `asked` is the task's definition, if the lab still has it.
-fn task_report(task: &TaskReport, asked: Option<&Task>, page: Page) -> String {
+fn task_report(task: &TaskReport, asked: Option<&TaskView>, page: Page) -> String {
     let paint = page.paint;
     let mut score = format!("{}/{}", points(task.earned_hundredths), task.points);
     if task.hint_cost_percent > 0 {
@@ -294,7 +292,7 @@ fn task_report(task: &TaskReport, asked: Option<&Task>, page: Page) -> String {
 }
 
 /// All checks of a task, each starting on a new line.
-fn checks_report(task: &TaskReport, asked: Option<&Task>, page: Page) -> String {
+fn checks_report(task: &TaskReport, asked: Option<&TaskView>, page: Page) -> String {
     let mut text = String::new();
     for (at, check) in task.checks.iter().enumerate() {
         text += &check_report(at, check, asked, page);
@@ -304,15 +302,15 @@ fn checks_report(task: &TaskReport, asked: Option<&Task>, page: Page) -> String 
 }
 
 /// Renders the check at index `at` of a task.
-fn check_report(at: usize, check: &CheckReport, asked: Option<&Task>, page: Page) -> String {
+fn check_report(at: usize, check: &CheckReport, asked: Option<&TaskView>, page: Page) -> String {
     let paint = page.paint;
     let deep = " ".repeat(10);
     match &check.outcome {
         Outcome::Passed { found } => {
             // The same check on several nodes reads alike, so name the node.
-            let node = asked.filter(|task| spread(task));
-            let node = node.and_then(|task| task.checks.get(at));
-            let node = node.map_or(String::new(), |check| format!("{}: ", check.node));
+            let node = asked.filter(|task| task.spans_nodes);
+            let node = node.and_then(|task| task.check_nodes.get(at));
+            let node = node.map_or(String::new(), |node| format!("{node}: "));
             let words = format!("{node}{}: {found}", check.name);
             page.hang("    ok    ", &deep, &words)
         }
@@ -345,34 +343,14 @@ fn check_report(at: usize, check: &CheckReport, asked: Option<&Task>, page: Page
 /// because students never type it.
 const NODE_PROGRAM: &str = "/usr/local/lib/kubedrill/kubedrill ";
 
-/// One sentence for each check of `task` that didn't pass.
-pub fn findings(task: &TaskReport) -> Vec<String> {
-    task.checks
-        .iter()
-        .filter_map(|check| match &check.outcome {
-            Outcome::Passed { .. } => None,
-            Outcome::Failed {
-                found,
-                expected,
-                place,
-            } => Some(format!(
-                "{}: found {}, expected {expected} ({place})",
-                check.name,
-                // Program output may have trailing whitespace.
-                found.trim_end()
-            )),
-            Outcome::CouldNotLook { reason, place } => {
-                Some(format!("{}: could not check {place}: {reason}", check.name))
-            }
-        })
-        .collect()
-}
-
 #[cfg(test)]
 mod tests {
     use std::path::Path;
 
-    use lab_format::model::Check;
+    use lab_format::{
+        Lab,
+        model::{Check, Task},
+    };
 
     use super::*;
 
@@ -436,7 +414,7 @@ mod tests {
                 };
                 let graded = Graded {
                     report: &report,
-                    lab: &lab,
+                    lab: &LabView::with_grade(&lab, &report),
                     pace: &pace,
                     page: SMALL,
                 };
@@ -477,7 +455,7 @@ mod tests {
         }
         let graded = Graded {
             report: &report,
-            lab: &lab,
+            lab: &LabView::with_grade(&lab, &report),
             pace: &Pace::default(),
             page: SMALL,
         };
@@ -494,7 +472,7 @@ mod tests {
         for page in [PLAIN, SMALL] {
             let graded = Graded {
                 report: &report,
-                lab: &lab,
+                lab: &LabView::with_grade(&lab, &report),
                 pace: &Pace::default(),
                 page,
             };
@@ -508,14 +486,8 @@ mod tests {
     #[test]
     fn checks_of_several_nodes_name_each() {
         let lab = load("ha-restore");
-        let task = lab.tasks.iter().find(|task| spread(task)).expect("one");
-        let passed = |check: &Check| CheckReport {
-            name: check.name.clone(),
-            outcome: Outcome::passed("yes"),
-        };
-        let checks = task.checks.iter().map(passed).collect();
-        let judged = TaskReport::new(&task.id, task.points, 0, checks);
-        let text = task_report(&judged, Some(task), PLAIN);
+        let solved = grade(&lab, lab.tasks.len());
+        let text = report(&solved, Some(&LabView::with_grade(&lab, &solved)), PLAIN);
         assert!(text.contains("    ok    controlplane2: "), "{text}");
     }
 

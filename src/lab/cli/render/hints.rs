@@ -1,16 +1,27 @@
 //! Hints, and what they cost.
 
-use lab_format::model::Task;
+use engine::view::{HintStatus, HintView};
 
 use crate::page::Page;
 
-/// A suffix with the cost of the task's next hint; empty if all are used.
-pub fn next_hint(task: &Task, taken: usize) -> String {
-    match task.hints.get(taken) {
-        None => String::new(),
-        Some(hint) if hint.cost == 0 => "; the next is free".into(),
-        Some(hint) => format!("; the next costs {} % of the task's points", hint.cost),
+/// One line per task, with the cost of its next hint.
+pub fn overview(all: &[HintStatus]) -> String {
+    let mut text = String::from("`hint TASK` shows the next hint for a task:\n\n");
+    for HintStatus {
+        task,
+        taken,
+        total,
+        next_cost_percent,
+    } in all
+    {
+        let next = match next_cost_percent {
+            None => String::new(),
+            Some(0) => "; the next is free".into(),
+            Some(cost) => format!("; the next costs {cost} % of the task's points"),
+        };
+        text += &format!("  {task:<12} {taken} of {total} used{next}\n");
     }
+    text
 }
 
 /// Guesses from its punctuation whether a hint is a command rather than prose. Commands are wrapped
@@ -22,21 +33,20 @@ fn is_command(text: &str) -> bool {
     !ends_as_words_do && !text.contains(", ")
 }
 
-/// Renders hint number `taken`, starting at 1, or says that the task has none. `again` means that
-/// it was shown before.
-pub fn hint(task: &Task, taken: usize, again: bool, page: Page) -> String {
-    let Some(hint) = taken.checked_sub(1).and_then(|at| task.hints.get(at)) else {
-        return format!("The task {} has no hints.\n", task.id);
+/// Renders the hint that was just taken, or says that the task has none.
+pub fn hint(status: &HintStatus, hint: Option<&HintView>, page: Page) -> String {
+    let Some(hint) = hint else {
+        return format!("The task {} has no hints.\n", status.task);
     };
-    let cost = match hint.cost {
-        _ if again => "shown again, at no further cost".to_owned(),
-        0 => "free".to_owned(),
-        percent => format!("costs {percent} % of the task's points"),
+    let cost = match hint.cost_percent {
+        None => "shown again, at no further cost".to_owned(),
+        Some(0) => "free".to_owned(),
+        Some(percent) => format!("costs {percent} % of the task's points"),
     };
-    let next = match task.hints.get(taken) {
+    let next = match status.next_cost_percent {
         None => "That was the last hint.".to_owned(),
-        Some(next) if next.cost == 0 => "The next one is free.".to_owned(),
-        Some(next) => format!("The next one costs {} % of the task's points.", next.cost),
+        Some(0) => "The next one is free.".to_owned(),
+        Some(percent) => format!("The next one costs {percent} % of the task's points."),
     };
     let text = match is_command(&hint.text) {
         true => {
@@ -47,9 +57,10 @@ pub fn hint(task: &Task, taken: usize, again: bool, page: Page) -> String {
         false => page.text("  ", &hint.text),
     };
     format!(
-        "Hint {taken} of {} for {} ({cost}):\n\n{text}\n\n{}\n",
-        task.hints.len(),
-        task.id,
+        "Hint {} of {} for {} ({cost}):\n\n{text}\n\n{}\n",
+        status.taken,
+        status.total,
+        status.task,
         page.paint.dim(&next)
     )
 }

@@ -3,9 +3,21 @@
 mod grades;
 mod hints;
 mod paper;
+mod response;
 mod tasks;
 
-pub use grades::{Graded, findings, lead_on, report, score};
-pub use hints::{hint, next_hint};
+pub use grades::{Graded, lead_on, report, score};
 pub use paper::{item, paper};
-pub use tasks::{Asked, Pace};
+pub use response::response;
+pub use tasks::Asked;
+
+use crate::error::Error;
+
+/// `value` as JSON, with a trailing newline.
+///
+/// # Errors
+/// Serialization fails, which doesn't happen for reports.
+pub fn json(value: &impl serde::Serialize) -> Result<String, Error> {
+    let text = serde_json::to_string_pretty(value);
+    Ok(text.map_err(|error| Error::Failed(error.to_string()))? + "\n")
+}

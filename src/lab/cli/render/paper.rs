@@ -4,10 +4,7 @@ use std::fmt::Write;
 
 use grade::{Paper, paper::ItemReport, verdict::points};
 
-use super::{
-    grades::{findings, verdict},
-    tasks::LISTED_LABS,
-};
+use super::{grades::verdict, tasks::LISTED_LABS};
 use crate::{
     fit::{Part, fit, gist},
     page::Page,
@@ -100,7 +97,7 @@ pub fn item(item: &ItemReport, page: Page) -> String {
     };
     for task in item.report.iter().flat_map(|report| &report.tasks) {
         let _ = writeln!(text, "  {}  {}", verdict(task, paint), task.id);
-        for finding in findings(task) {
+        for finding in task.findings() {
             let _ = writeln!(text, "{}", page.hang("    ", "    ", &finding));
         }
     }

@@ -1,13 +1,15 @@
 //! Renders a lab's tasks. A terminal gets one screen with the first task and what to type next; a
 //! pipe or file gets everything.
 
-use std::{collections::BTreeMap, fmt::Write, time::Duration};
+use std::{fmt::Write, time::Duration};
 
+use engine::{
+    exam::{ExamView, Place, State, minutes},
+    view::{LabView, Pace, TaskView},
+};
 use grade::verdict::points;
-use lab_format::{Lab, model::Task};
 
 use crate::{
-    clock::{Clock, Place, State, minutes},
     fit::{Part, fit, gist},
     page::Page,
 };
@@ -15,23 +17,12 @@ use crate::{
 /// The most labs of an exam that leave room for other things on a screen, at one per line.
 pub const LISTED_LABS: usize = 9;
 
-/// A student's progress in a lab.
-#[derive(Debug, Clone, Default)]
-pub struct Pace {
-    /// Time spent in the lab, excluding breaks.
-    pub worked: Duration,
-    /// The tasks solved as of the last check, each with the value of `worked` when it first passed.
-    pub solved_after: BTreeMap<String, Duration>,
-    /// The score at the last check, in hundredths of a point.
-    pub earned_hundredths: u32,
-}
-
 /// A lab as presented to the student.
 pub struct Asked<'a> {
-    pub lab: &'a Lab,
+    pub lab: &'a LabView,
     pub pace: Pace,
     /// `None` outside an exam.
-    pub clock: Option<&'a Clock>,
+    pub clock: Option<&'a ExamView>,
     pub page: Page,
 }
 
@@ -96,12 +87,12 @@ impl Asked<'_> {
     }
 
     /// One task in full.
-    pub fn task(&self, task: &Task) -> String {
+    pub fn task(&self, task: &TaskView) -> String {
         let paint = self.page.paint;
         let number = self.lab.tasks.iter().position(|one| one.id == task.id);
         let noun = if task.points == 1 { "point" } else { "points" };
         // Don't name a node if the task spans several.
-        let place = match spread(task) {
+        let place = match task.spans_nodes {
             true => String::new(),
             false => format!(", on {}", task.node),
         };
@@ -139,13 +130,13 @@ impl Asked<'_> {
             "Lab {} of {}, {weight} % of the exam. {} left.",
             clock.here + 1,
             clock.labs.len(),
-            minutes(clock.time_left())
+            minutes(clock.time_left)
         );
         format!("{}\n{title}", paint.bold(&heading))
     }
 
     /// The tasks that were unsolved at the last check.
-    fn open_tasks(&self) -> impl Iterator<Item = &Task> {
+    fn open_tasks(&self) -> impl Iterator<Item = &TaskView> {
         let tasks = self.lab.tasks.iter();
         tasks.filter(|task| !self.pace.solved_after.contains_key(&task.id))
     }
@@ -260,13 +251,8 @@ impl Asked<'_> {
     }
 }
 
-/// Whether a task's checks look at more than one node.
-pub fn spread(task: &Task) -> bool {
-    task.checks.iter().any(|check| check.node != task.node)
-}
-
 /// How much of the lab's suggested time is left.
-pub fn time_left(lab: &Lab, worked: Duration) -> String {
+pub fn time_left(lab: &LabView, worked: Duration) -> String {
     let worked = worked.as_secs() / 60;
     match u64::from(lab.minutes) {
         planned if worked == 0 => format!("about {planned} minutes"),
@@ -279,19 +265,18 @@ pub fn time_left(lab: &Lab, worked: Duration) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::{
-        path::{Path, PathBuf},
-        time::Instant,
-    };
+    use std::path::{Path, PathBuf};
 
     use super::*;
     use crate::{fit::rows, paint::Paint};
 
-    fn labs() -> Vec<Lab> {
+    fn labs() -> Vec<LabView> {
         let shelf = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../labs");
         let dirs = crate::find::labs_in(&shelf).into_iter();
         // Several seeds, to get both long and short values.
-        let load = |dir: PathBuf| [1, 2, 3].map(|seed| grade::load(&dir, seed).expect("a lab"));
+        let load = |dir: PathBuf| {
+            [1, 2, 3].map(|seed| LabView::new(&grade::load(&dir, seed).expect("a lab")))
+        };
         dirs.flat_map(load).collect()
     }
 
@@ -304,15 +289,18 @@ mod tests {
     }
 
     /// An exam with this many labs.
-    fn clock(labs: usize) -> Clock {
+    fn clock(labs: usize) -> ExamView {
         let place = |at: usize| Place {
             lab: format!("lab-{at}"),
             title: "A lab whose title is as long as titles are, or a word longer".into(),
             weight: 11,
             state: [State::Done, State::Here, State::Skipped, State::ToCome][at.min(3)],
         };
-        let ends = Instant::now() + Duration::from_secs(5400);
-        Clock::new((0..labs).map(place).collect(), 1, ends, false)
+        ExamView {
+            labs: (0..labs).map(place).collect(),
+            here: 1,
+            time_left: Duration::from_secs(5400),
+        }
     }
 
     /// Panics if `text` doesn't fit above the prompt, or has a long line that could be wrapped.
@@ -445,7 +433,7 @@ mod tests {
             clock: None,
             page: page(80, 24).whole(),
         };
-        let task = lab.tasks.iter().find(|task| spread(task)).expect("one");
+        let task = lab.tasks.iter().find(|task| task.spans_nodes).expect("one");
         assert!(!asked.task(task).contains(", on controlplane)"));
     }
 }

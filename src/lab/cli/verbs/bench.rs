@@ -6,14 +6,16 @@ use std::{
     time::{Duration, Instant},
 };
 
-use lab_format::session::{Engine, Session};
+use engine::{
+    Stage,
+    isolated_run::TemporaryHome,
+    session::{Engine, Session},
+};
 
-use super::scenario;
 use crate::{
     args::Bench,
     error::{Error, status},
-    find,
-    stage::Stage,
+    events, find,
 };
 
 pub fn run(args: &Bench) -> Result<u8, Error> {
@@ -22,7 +24,7 @@ pub fn run(args: &Bench) -> Result<u8, Error> {
     let mut whole = Vec::new();
     let mut check = Vec::new();
     for _ in 0..args.runs.max(1) {
-        let home = scenario::TemporaryHome::new()?;
+        let home = TemporaryHome::new()?;
         measure(&dir, home.path(), &mut ready, &mut whole, &mut check)?;
     }
     println!(
@@ -47,7 +49,9 @@ fn measure(
     let session = Session::at(home, &"bench".parse()?);
     let begun = Instant::now();
     let lab = grade::load(dir, 1)?;
-    let stage = Stage::prepare(lab, session, Engine::default())?;
+    let stage = events::with_progress("starting", |on_event| {
+        Stage::prepare(lab, session, Engine::default(), on_event)
+    })?;
     whole.push(begun.elapsed());
     ready.push(stage.ready_after);
     let begun = Instant::now();

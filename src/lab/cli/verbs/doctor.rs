@@ -1,13 +1,15 @@
 //! `doctor`: checks whether this machine can run labs.
 
+use engine::{
+    host::{Home, Needs},
+    tools,
+};
 use lab_format::model::Cluster;
 
 use super::list::{EXAM, LAB, rows};
 use crate::{
     error::{Error, status},
-    host::{Home, Needs},
     page::Page,
-    tools,
 };
 
 /// The result of one check.

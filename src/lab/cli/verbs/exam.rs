@@ -5,35 +5,32 @@ use std::{
     io::{self, IsTerminal},
     path::Path,
     process::Child,
-    sync::atomic::Ordering,
-    time::{Duration, Instant},
+    time::Duration,
 };
 
-use grade::{Paper, Provenance, Report};
-use lab_format::{
-    Name, Pack,
-    pack::Item,
-    progress::{Best, Kind},
-    session::{Session, random_seed},
+use engine::{
+    Stage,
+    control::{Wishes, serving},
+    exam::{self, Clock, Hall, Leave, Sitting, minutes},
+    host::{self, Home},
+    reboot,
+    session::{Session, seed_or_random},
+    view::LabView,
 };
-use sandbox::Exec;
+use grade::{Paper, Report};
+use lab_format::{Name, Pack};
 
-use super::start::{ago, goes_on, serving};
+use super::start::{ago, goes_on};
 use crate::{
     args::{Exam, Format},
-    clock::{Clock, Leave},
-    error::{Error, status},
-    find,
-    host::{Home, Needs},
-    input, interrupt,
-    looking::Looking,
+    error::{self, Error, status},
+    events::{announce, with_progress},
+    find, input, interrupt,
     page::Page,
-    question, reboot,
+    progress_line::Looking,
+    question,
     render::{self, Asked},
     script_output::ScriptOutput,
-    serve::Wishes,
-    sitting::{self, Sitting},
-    stage::{self, Stage},
 };
 
 const WELCOME: &str = "Each lab has its own cluster. These commands move you through the exam: \
@@ -41,11 +38,9 @@ const WELCOME: &str = "Each lab has its own cluster. These commands move you thr
      postpones it and opens another, `finish` ends the exam. `task` shows the tasks, the other \
      labs and the clock. You get your grade at the end.";
 
-/// A running exam.
-struct Hall {
-    pack: Pack,
-    room: Session,
-    sitting: Sitting,
+/// An exam, and the terminal or script that takes it.
+struct Candidate {
+    exam: Hall,
     interactive: bool,
     /// `None` at a terminal.
     script: Option<input::Script>,
@@ -82,27 +77,22 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
         );
         return Err(Error::Usage(message));
     }
-    let earlier = earlier(args, &pack, &room, interactive)?;
-    let _lock = room.lock()?;
-    let sitting = match earlier {
-        Some(sitting) => sitting,
+    let exam = match earlier(args, &pack, &room, interactive)? {
+        Some(sitting) => Hall::resume(pack, sitting)?,
         None => {
             let given = given(args, &pack)?;
-            let needs = needs(&pack)?;
-            room.clear()?;
-            needs.into_iter().try_for_each(|one| home.has_room(one))?;
-            let seed = match args.seed {
-                Some(seed) => seed,
-                None => random_seed().map_err(|error| Error::Failed(error.to_string()))?,
-            };
-            Sitting::new(&pack, seed, given, stage::engine(&args.engine))
+            Hall::begin(
+                pack,
+                seed_or_random(args.seed)?,
+                given,
+                args.engine.overrides(),
+            )?
         }
     };
-    sitting.save(&room)?;
     let goes_on = format!(
         "the clock keeps running. `kubedrill exam {0}` resumes the exam, `kubedrill stop {0}` \
          deletes it",
-        pack.id
+        exam.pack.id
     );
     interrupt::arm(&room, move || Some(goes_on.clone()))?;
     let script = (!interactive).then(input::Script::from_stdin).transpose();
@@ -111,16 +101,14 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
         path: "standard input".into(),
         source,
     })?;
-    let mut hall = Hall {
-        pack,
-        room,
-        sitting,
+    let mut candidate = Candidate {
+        exam,
         interactive,
         script,
         format: args.format,
     };
-    hall.welcome();
-    hall.sit()
+    candidate.welcome();
+    candidate.sit()
 }
 
 /// The unfinished exam to resume, if any. Asks the user unless a flag decides.
@@ -150,25 +138,9 @@ fn earlier(
             ago(&sitting.started_at)
         )));
     }
-    let goes_on = args.resume || wants_to_go_on(&pack.id, &sitting)?;
-    let known = |lab: &Name| pack.items.iter().any(|item| item.lab == *lab);
-    let (then, now) = (
-        &sitting.provenance,
-        Provenance::new(&pack.file, &pack.sha256),
-    );
-    let is_same = then.source == now.source && then.sha256 == now.sha256;
-    if goes_on && !(is_same && sitting.queue.iter().all(known)) {
-        let message = format!(
-            "the exam `{}` has changed since you started it ({then}); use --again",
-            pack.id
-        );
-        return Err(Error::Usage(message));
-    }
-    Ok(goes_on.then_some(sitting))
-}
-
-fn wants_to_go_on(id: &str, sitting: &Sitting) -> Result<bool, Error> {
-    goes_on(&format!("the exam `{id}`"), &sitting.started_at)
+    let what = format!("the exam `{}`", pack.id);
+    let resumes = args.resume || goes_on(&what, &sitting.started_at)?;
+    Ok(resumes.then_some(sitting))
 }
 
 /// The values of `--set LAB.NAME=VALUE`.
@@ -189,48 +161,16 @@ fn given(args: &Exam, pack: &Pack) -> Result<lab_format::pack::Given, Error> {
     Ok(given)
 }
 
-/// The resources that each lab of the exam needs.
-///
-/// # Errors
-/// A lab can't run on this machine. The student must learn that before the clock starts.
-fn needs(pack: &Pack) -> Result<Vec<Needs>, Error> {
-    let (mut needs, mut without_users) = (Vec::new(), Vec::new());
-    for item in &pack.items {
-        let lab = grade::load(&item.dir, 0)?;
-        match stage::can_run(&lab) {
-            Err(Error::NoUsers(_)) => without_users.push(format!("`{}`", lab.id)),
-            other => other?,
-        }
-        needs.push(Needs::of(lab.cluster));
-    }
-    if without_users.is_empty() {
-        return Ok(needs);
-    }
-    let labs = without_users.join(", ");
-    Err(Error::NoUsers(format!(
-        "the exam `{}` (in {labs})",
-        pack.id
-    )))
-}
-
-impl Hall {
-    fn clock(&self) -> Duration {
-        Duration::from_secs(u64::from(self.pack.minutes) * 60)
-    }
-
-    fn time_left(&self) -> Duration {
-        self.clock().saturating_sub(self.sitting.elapsed())
-    }
-
+impl Candidate {
     fn welcome(&self) {
-        let pack = &self.pack;
+        let pack = &self.exam.pack;
         let heading = format!(
             "{}: {} labs, {} minutes, {} % to pass. Seed {}.",
             pack.title,
             pack.items.len(),
             pack.minutes,
             pack.pass,
-            self.sitting.seed
+            self.exam.seed()
         );
         eprintln!("{}", Page::for_stdout().hang("", "", &heading));
         if !pack.intro.trim().is_empty() {
@@ -241,25 +181,23 @@ impl Hall {
 
     /// Runs the labs in turn, then grades the exam.
     fn sit(&mut self) -> Result<u8, Error> {
-        while let Some(lab) = self.sitting.queue.first().cloned() {
-            if self.time_left().is_zero() {
+        while let Some(lab) = self.exam.unfinished().first().cloned() {
+            if self.exam.time_left().is_zero() {
                 eprintln!("Time is up.");
                 break;
             }
             let left = match self.work_on(&lab) {
                 Ok((left, report)) => {
-                    self.sitting.reports.insert(lab, report);
-                    self.sitting.open = None;
+                    self.exam.record(&lab, report);
                     left
                 }
                 Err(error) if self.interactive => self.put_off(&lab, &error),
                 Err(error) => return Err(error),
             };
-            let goes_on = match left {
-                Left::Word(leave) => self.sitting.leave(&self.pack, leave),
-                Left::Time | Left::Exit => false,
-            };
-            self.sitting.save(&self.room)?;
+            let goes_on = self.exam.leave(match left {
+                Left::Word(leave) => Some(leave),
+                Left::Time | Left::Exit => None,
+            })?;
             // Without a terminal, the end of the input ends the exam.
             if left == Left::Exit && self.interactive {
                 return Ok(self.take_a_break());
@@ -275,8 +213,8 @@ impl Hall {
     /// Reports that a lab failed to run and asks the student how to continue.
     fn put_off(&self, lab: &str, error: &Error) -> Left {
         eprintln!();
-        error.show();
-        let (other, words) = match self.sitting.queue.len() {
+        error::show(error);
+        let (other, words) = match self.exam.unfinished().len() {
             ..=1 => (
                 ('t', "try again"),
                 "[t]ry again, or [f]inish the exam? [T/f]",
@@ -288,7 +226,7 @@ impl Hall {
         };
         let question = format!(
             "The lab `{lab}` is not available right now. The exam continues with {} left: {words}",
-            crate::clock::minutes(self.time_left())
+            minutes(self.exam.time_left())
         );
         match question::ask(&question, &[other, ('f', "finish")]) {
             // Skipping the only remaining lab retries it.
@@ -302,46 +240,25 @@ impl Hall {
         let words = format!(
             "The nodes are switched off, but the clock keeps running: {} left. `kubedrill exam \
              {1}` resumes this lab, `kubedrill stop {1}` deletes the exam.",
-            crate::clock::minutes(self.time_left()),
-            self.pack.id
+            minutes(self.exam.time_left()),
+            self.exam.pack.id
         );
         eprintln!("\n{}", Page::for_stdout().hang("", "", &words));
         status::NOT_SOLVED
     }
 
-    fn item(&self, lab: &str) -> Result<&Item, Error> {
-        let item = self.pack.items.iter().find(|item| item.lab == lab);
-        item.ok_or_else(|| Error::Usage(format!("the exam has no lab `{lab}`")))
-    }
-
-    /// Starts a lab, or resumes it if it was started before.
-    fn stage(&self, lab: &Name) -> Result<Stage, Error> {
-        let item = self.item(lab)?;
-        let session = self.room.lab(lab);
-        if session.load().is_ok_and(|record| record.ready) {
-            return Stage::resume(session);
-        }
-        let given = self.sitting.given.get(lab).cloned().unwrap_or_default();
-        let mut read = grade::load_with(&item.dir, self.sitting.seed, &given)?;
-        read.tasks.retain(|task| item.tasks.contains(&task.id));
-        Stage::prepare(read, session, self.sitting.engine.clone())
+    fn boot(&self, lab: &Name) -> Result<Stage, Error> {
+        with_progress("starting", |on_event| self.exam.boot(lab, on_event))
     }
 
     /// Runs one lab until the student leaves it, then grades it.
     fn work_on(&mut self, lab: &Name) -> Result<(Left, Report), Error> {
-        let stage = self.stage(lab)?;
-        self.sitting.open = Some(lab.to_owned());
-        self.sitting.save(&self.room)?;
-        let here = self.pack.items.iter().position(|item| item.lab == *lab);
-        // If the deadline overflows, treat the time as used up.
-        let now = Instant::now();
-        let ends = now.checked_add(self.time_left()).unwrap_or(now);
-        let places = self.sitting.places(&self.pack);
-        let clock = Clock::new(places, here.unwrap_or(0), ends, self.sitting.warned);
+        let stage = self.boot(lab)?;
+        let clock = self.exam.enter(lab)?;
         let asked = Asked {
-            lab: &stage.lab,
+            lab: &LabView::new(&stage.lab),
             pace: stage.pace()?,
-            clock: Some(&clock),
+            clock: Some(&clock.view()),
             page: Page::for_stdout(),
         };
         if self.format == Format::Json || !self.interactive {
@@ -371,7 +288,7 @@ impl Hall {
             let _ = child.wait();
         }
         if let Some(clock) = &wishes.clock {
-            self.sitting.warned = clock.warned.load(Ordering::SeqCst);
+            self.exam.keep_confirmations(clock);
         }
         result
     }
@@ -389,10 +306,10 @@ impl Hall {
         loop {
             let left = wait(child, clock)?;
             output.drain();
-            if left != Left::Exit || !reboot::reopens(stage, &boots)? {
+            if left != Left::Exit || !reboot::reopens(stage, &boots, &announce)? {
                 // When time is up, the shell is still usable, so the grade can't wait.
                 if left != Left::Time {
-                    reboot::settle(stage, &boots)?;
+                    reboot::settle(stage, &boots, &announce)?;
                 }
                 return Ok((child, left));
             }
@@ -412,11 +329,7 @@ impl Hall {
             let shell = stage.fabric.shell(node)?.spawn().map_err(failed)?;
             return Ok((shell, ScriptOutput::default()));
         };
-        let exec = Exec {
-            env: stage.environment(),
-            ..Exec::new(["bash", "-s"])
-        };
-        let mut command = stage.fabric.command(node, &exec)?;
+        let mut command = stage.fabric.command(node, &stage.script_shell())?;
         script.connect(&mut command).map_err(failed)?;
         // With JSON, standard output is for the grade.
         let output = ScriptOutput::connect(&mut command, self.format == Format::Json);
@@ -424,23 +337,14 @@ impl Hall {
         Ok((command.spawn().map_err(failed)?, output))
     }
 
-    /// Whether a lab was started and its latest state hasn't been graded.
-    fn is_ungraded(&self, lab: &Name) -> bool {
-        let session = self.room.lab(lab);
-        self.sitting.open.as_ref() == Some(lab)
-            || !self.sitting.reports.contains_key(lab)
-                && session.load().is_ok_and(|record| record.ready)
-    }
-
     /// Grades the labs that an interruption or a failure left ungraded.
     fn grade_what_is_open(&mut self) -> Result<(), Error> {
-        let labs = self.pack.items.iter().map(|item| item.lab.clone());
-        let mut labs: Vec<Name> = labs.filter(|lab| self.is_ungraded(lab)).collect();
+        let mut labs = self.exam.ungraded();
         while let Some(lab) = labs.pop() {
-            match self.stage(&lab).and_then(|stage| graded(&stage)) {
-                Ok(report) => drop(self.sitting.reports.insert(lab, report)),
+            match self.boot(&lab).and_then(|stage| graded(&stage)) {
+                Ok(report) => self.exam.record(&lab, report),
                 Err(error) if self.interactive => {
-                    error.show();
+                    error::show(&error);
                     let question = format!(
                         "The lab `{lab}` can't be graded: [t]ry again, or [f]inish the exam \
                          without it? [T/f]"
@@ -454,41 +358,25 @@ impl Hall {
                 Err(error) => return Err(error),
             }
         }
-        self.sitting.open = None;
-        self.sitting.save(&self.room)
+        Ok(())
     }
 
     /// Saves and prints the final report, then deletes the exam's session.
     fn finish(&mut self) -> Result<u8, Error> {
-        let used = self.sitting.elapsed().min(self.clock());
-        let reports = self.pack.items.iter();
-        let reports = reports.map(|item| self.sitting.reports.get(&item.lab).cloned());
-        let paper = Paper::new(
-            &self.pack,
-            self.sitting.seed,
-            used.as_secs(),
-            reports.collect(),
-        );
-        let kept = sitting::keep_report(&stage::home()?, &paper)?;
+        let (paper, kept) = self.exam.finish()?;
         let words = format!(
             "The report is saved in {}; `kubedrill exam {} --report` shows it again.",
             kept.display(),
-            self.pack.id
+            self.exam.pack.id
         );
         let page = Page::for_stdout();
         let words = page.hang("", "", &words);
         print_paper(&paper, self.format, page.less(words.lines().count() + 1))?;
         eprintln!("\n{words}");
-        let best = Best {
-            points: 100,
-            earned_hundredths: paper.earned_hundredths,
-            solved: paper.passed,
-            at: jiff::Timestamp::now().to_string(),
-        };
-        if let Err(error) = stage::keep_best(Kind::Exam, &self.pack.file, best) {
+        if let Err(error) = self.exam.record_attempt(&paper) {
             eprintln!("kubedrill: {error}");
         }
-        self.room.remove()?;
+        self.exam.session.remove()?;
         Ok(if paper.passed {
             status::DONE
         } else if paper.unknown() {
@@ -522,7 +410,7 @@ fn print_paper(paper: &Paper, format: Format, page: Page) -> Result<(), Error> {
 /// exist any more.
 fn show_report(args: &Exam, lab: &str) -> Result<u8, Error> {
     let name = Name::from_file_stem(Path::new(&args.pack))?;
-    let mut paper = sitting::kept_report(&stage::home()?, &name)?;
+    let mut paper = exam::kept_report(&host::home()?, &name)?;
     let page = Page::for_stdout();
     if lab.is_empty() {
         print_paper(&paper, args.format, page)?;

@@ -7,13 +7,13 @@ use std::time::Duration;
 use image::{ErrorKind, Image, Sources, Store};
 
 use crate::error::{Error, status};
-use crate::{args, page::Page, stage};
+use crate::{args, page::Page};
 
 const LOCK_TIMEOUT: Duration = Duration::from_secs(20);
 const MAX_PASSWORD_BYTES: u64 = 64 << 10;
 
 pub fn run(command: args::Image) -> Result<u8, Error> {
-    let store = Store::new(stage::home()?.join("images")).with_lock_timeout(LOCK_TIMEOUT);
+    let store = Store::new(engine::host::home()?.join("images")).with_lock_timeout(LOCK_TIMEOUT);
     match command {
         args::Image::Pull { names, user } => pull(&store, &names, user)?,
         args::Image::Load { file, name } => {

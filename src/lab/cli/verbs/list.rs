@@ -2,21 +2,21 @@
 
 use std::{ffi::OsStr, path::Path};
 
-use grade::verdict::{points, visible};
-use lab_format::{
-    Name, Order, Summaries, Summary,
-    progress::{self, Best, Kind},
+use engine::{
+    exam::Sitting,
+    host,
+    progress::{self, Attempt, Best, History, Kind},
     session::{Grade, Session},
 };
+use grade::verdict::{points, visible};
+use lab_format::{Name, Order, Summaries, Summary};
 use serde::Serialize;
 
 use crate::{
     args::{Format, List},
-    error::{Error, status},
+    error::{self, Error, status},
     find,
     page::Page,
-    sitting::Sitting,
-    stage,
 };
 
 #[derive(Debug, Serialize)]
@@ -38,6 +38,8 @@ pub struct Row {
     pub grade: Option<Grade>,
     /// The best result so far; `None` if it was never graded.
     pub best: Option<Best>,
+    /// Every run that was graded, oldest first.
+    pub attempts: Vec<Attempt>,
 }
 
 pub fn run(args: &List) -> Result<u8, Error> {
@@ -50,7 +52,7 @@ pub fn run(args: &List) -> Result<u8, Error> {
     }
     // List the labs even if `order.toml` is invalid.
     let order = find::order().unwrap_or_else(|error| {
-        error.show();
+        error::show(&error);
         Order::default()
     });
     print!("{}", table(&rows, &order, Page::for_stdout()));
@@ -161,6 +163,18 @@ impl Row {
             seed: None,
             grade: None,
             best: None,
+            attempts: Vec::new(),
+        }
+    }
+
+    fn with(self, history: Option<History>) -> Self {
+        let Some(History { best, attempts }) = history else {
+            return self;
+        };
+        Self {
+            best: Some(best),
+            attempts,
+            ..self
         }
     }
 }
@@ -181,8 +195,7 @@ fn exam(home: &Path, file: &Path, summary: Option<&Summary>, maps_users: bool) -
     };
     row.seed = sitting.as_ref().map(|sitting| sitting.seed);
     row.started_at = sitting.map(|sitting| sitting.started_at);
-    row.best = progress::best(home, Kind::Exam, file);
-    row
+    row.with(progress::history(home, Kind::Exam, file))
 }
 
 /// One row per lab and exam, including sessions of labs outside the search path.
@@ -191,18 +204,17 @@ fn exam(home: &Path, file: &Path, summary: Option<&Summary>, maps_users: bool) -
 /// The sessions can't be listed.
 pub fn rows() -> Result<Vec<Row>, Error> {
     let mut rows = Vec::new();
-    let (home, maps_users) = (stage::home()?, sandbox::maps_users());
+    let (home, maps_users) = (host::home()?, sandbox::maps_users());
     let mut summaries = Summaries::default();
     for dir in find::all() {
         // Invalid labs are listed too; `start` shows their errors.
         let summary = summaries.lab(&dir);
         let row = Row::new(LAB, dir.file_name().unwrap_or_default(), summary.as_ref());
         let has_users = maps_users || summary.is_none_or(|lab| !lab.users);
-        let best = progress::best(&home, Kind::Lab, &dir);
+        let history = progress::history(&home, Kind::Lab, &dir);
         rows.push(Row {
             has_users,
-            best,
-            ..row
+            ..row.with(history)
         });
     }
     for session in Session::all(&home)? {
@@ -213,8 +225,11 @@ pub fn rows() -> Result<Vec<Row>, Error> {
             let row = Row::new(LAB, OsStr::new(session.name.as_str()), None);
             let title = visible(title);
             let source = record.as_ref().map(|record| &record.lab_dir);
-            let best = source.and_then(|source| progress::best(&home, Kind::Lab, source));
-            rows.push(Row { title, best, ..row });
+            let history = source.and_then(|source| progress::history(&home, Kind::Lab, source));
+            rows.push(Row {
+                title,
+                ..row.with(history)
+            });
             rows.len() - 1
         });
         let row = &mut rows[at];
@@ -265,6 +280,7 @@ mod tests {
             seed: None,
             grade: None,
             best,
+            attempts: Vec::new(),
         }
     }
 

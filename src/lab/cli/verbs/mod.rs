@@ -9,8 +9,6 @@ mod lint;
 mod list;
 mod new;
 mod play;
-mod proof;
-mod scenario;
 mod schema;
 mod shell;
 mod standing;
@@ -18,14 +16,14 @@ mod start;
 mod stop;
 mod submissions;
 mod verify;
-mod verify_pack;
 mod which;
 
 use std::path::Path;
 
-use lab_format::{Name, session::Session};
+use engine::{control::Request, host, session::Session};
+use lab_format::Name;
 
-use crate::{args::Verb, error::Error, find, stage};
+use crate::{args::Verb, error::Error, find};
 
 pub use standing::run as standing;
 
@@ -40,8 +38,8 @@ pub fn run(verb: Verb) -> Result<u8, Error> {
         Verb::Shell(args) => shell::run(&args),
         Verb::Task(args) => check::task(&args),
         Verb::Check(args) => check::run(&args),
-        Verb::Hint(args) => check::word("hint", args.lab.as_deref(), args.task, false),
-        Verb::Reset(args) => check::word("reset", args.lab.as_deref(), None, false),
+        Verb::Hint(args) => check::send(args.lab.as_deref(), &Request::Hint(args.task)),
+        Verb::Reset(args) => check::send(args.lab.as_deref(), &Request::Reset),
         Verb::Stop(args) => stop::run(&args),
         Verb::List(args) => list::run(&args),
         Verb::Play(args) => play::run(&args),
@@ -72,7 +70,7 @@ fn session(
     fits: impl Fn(&Session) -> bool,
     (one, several): (&str, &str),
 ) -> Result<Session, Error> {
-    let home = stage::home()?;
+    let home = host::home()?;
     if let Some(name) = wanted {
         let session = named(&home, name)?;
         session.load()?;

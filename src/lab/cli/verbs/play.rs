@@ -6,21 +6,24 @@ use std::{
     time::Duration,
 };
 
-use lab_format::session::{Session, random_seed};
-use sandbox::Exec;
+use engine::{
+    Stage,
+    error::grade_status,
+    host,
+    script::{Step, steps},
+    session::{Session, seed_or_random},
+    view::{LabView, Pace},
+};
 
 use crate::{
     args::Play,
     error::Error,
+    events::with_progress,
     find, interrupt,
-    looking::Looking,
     page::Page,
     paint::Paint,
-    render::{self, Asked, Pace},
-    script::{Step, steps},
+    render::{self, Asked},
     script_output::Filtered,
-    serve::grade_status,
-    stage::{self, Stage},
 };
 
 /// Marks the end of a command's output. Commands don't print this byte.
@@ -28,10 +31,7 @@ const MARK: u8 = 0x1e;
 
 pub fn run(args: &Play) -> Result<u8, Error> {
     let dir = find::lab(&args.lab)?;
-    let seed = match args.seed {
-        Some(seed) => seed,
-        None => random_seed().map_err(|error| Error::Failed(error.to_string()))?,
-    };
+    let seed = seed_or_random(args.seed)?;
     let lab = grade::load(&dir, seed)?;
     let Some(solution) = args
         .solution
@@ -43,7 +43,7 @@ pub fn run(args: &Play) -> Result<u8, Error> {
     };
     let (title, steps) = (solution.title.clone(), steps(&solution.text));
     let lab = grade::load_with(&dir, seed, &solution.given)?;
-    let session = Session::at(&stage::home()?, &lab.id.for_play());
+    let session = Session::at(&host::home()?, &lab.id.for_play());
     if session.load().is_ok_and(|saved| saved.lab == session.name) {
         return Err(Error::Usage(format!(
             "the demonstration would replace your saved lab `{0}`; `kubedrill stop {0}` deletes it",
@@ -52,11 +52,13 @@ pub fn run(args: &Play) -> Result<u8, Error> {
     }
     // A demonstration is never resumed.
     interrupt::arm(&session, || None)?;
-    let stage = Stage::prepare(lab, session.clone(), stage::engine(&args.engine))?;
+    let stage = with_progress("starting", |on_event| {
+        Stage::prepare(lab, session.clone(), args.engine.overrides(), on_event)
+    })?;
     let page = Page::for_stdout();
     let paint = page.paint;
     let asked = Asked {
-        lab: &stage.lab,
+        lab: &LabView::new(&stage.lab),
         pace: Pace::default(),
         clock: None,
         page: page.whole(),
@@ -72,11 +74,12 @@ pub fn run(args: &Play) -> Result<u8, Error> {
         path: stage.lab.home_node().into(),
         source,
     })?;
-    let report = {
-        let line = Looking::on_stderr("checking");
-        stage.check(&|what| line.at(what))?
-    };
-    let text = render::report(&report, Some(&stage.lab), page.whole());
+    let report = with_progress("checking", |on_event| stage.check(on_event))?;
+    let text = render::report(
+        &report,
+        Some(&LabView::with_grade(&stage.lab, &report)),
+        page.whole(),
+    );
     // The reader may be gone.
     let _ = screen.show(text.as_bytes());
     stage.fabric.stop()?;
@@ -87,13 +90,9 @@ pub fn run(args: &Play) -> Result<u8, Error> {
 
 fn perform(stage: &Stage, steps: &[Step], screen: &mut Screen, paint: Paint) -> io::Result<()> {
     let home = stage.lab.home_node();
-    let exec = Exec {
-        env: stage.environment(),
-        ..Exec::new(["bash", "-s"])
-    };
     let mut shell = stage
         .fabric
-        .command(home, &exec)
+        .command(home, &stage.script_shell())
         .map_err(io::Error::other)?
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())

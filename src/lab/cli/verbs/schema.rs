@@ -1,8 +1,8 @@
 //! `schema`: prints JSON schemas for lab files, packs and reports.
 
+use engine::submissions::Graded;
 use grade::{Paper, Report};
 
-use super::submissions::Graded;
 use crate::{
     args::{Described, Schema},
     error::{Error, status},

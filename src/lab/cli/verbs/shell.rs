@@ -2,15 +2,16 @@
 
 use std::io::{self, IsTerminal};
 
+use engine::{Event, NodeChange, reboot};
 use sandbox::{Exec, Fabric, NodeState};
 
 use super::which::{meant, running};
 use crate::{
     args::Shell,
     error::{Error, status},
+    events::announce,
     input::Script,
     page::Page,
-    reboot,
     script_output::ScriptOutput,
 };
 
@@ -70,8 +71,10 @@ fn attend(fabric: &Fabric, node: &str, lab: &str) -> Result<u8, Error> {
         }
         let ended = shell.status().map_err(failed)?;
         output.drain();
-        match reboot::follow(fabric, &boots, node) {
-            Some(NodeState::Up) if interactive => eprintln!("{node} is up again."),
+        match reboot::follow(fabric, &boots, node, &announce) {
+            Some(NodeState::Up) if interactive => {
+                announce(Event::Node(node.into(), NodeChange::Up))
+            }
             Some(_) => return Ok(status::DONE),
             None => break ended,
         }

@@ -2,6 +2,7 @@
 
 use std::{cmp::Reverse, time::Duration};
 
+use engine::exam::minutes;
 use grade::verdict::points;
 use lab_format::Order;
 use serde::Serialize;
@@ -12,7 +13,6 @@ use super::{
 };
 use crate::{
     args::Format,
-    clock::minutes,
     error::{Error, status},
     find,
     fit::{Part, fit, gist},
@@ -296,7 +296,8 @@ fn begun(rows: &[Row], page: Page) -> String {
 
 #[cfg(test)]
 mod tests {
-    use lab_format::{order::Group, progress::Best};
+    use engine::progress::Best;
+    use lab_format::order::Group;
 
     use super::*;
     use crate::paint::Paint;
@@ -313,6 +314,7 @@ mod tests {
             started_at: (!state.is_empty()).then(|| jiff::Timestamp::now().to_string()),
             seed: None,
             grade: None,
+            attempts: Vec::new(),
             best: solved.map(|solved| Best {
                 points: 10,
                 earned_hundredths: if solved { 1000 } else { 440 },

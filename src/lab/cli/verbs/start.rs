@@ -8,32 +8,36 @@ use std::{
     time::Duration,
 };
 
-use grade::Report;
-use lab_format::{
-    Name,
-    session::{Session, random_seed},
-    standard,
+use engine::{
+    Stage,
+    control::{Wishes, serving},
+    error::grade_status,
+    host,
+    limits::{self, Exceeded},
+    reboot,
+    session::{self, Session, seed_or_random},
+    tools,
+    view::{LabView, Pace},
 };
-use sandbox::{Exec, Fabric};
+use grade::Report;
+use lab_format::{Name, standard};
+use sandbox::Fabric;
 
 use crate::{
     args::{Format, Start},
-    error::Error,
+    error::{self, Error},
+    events::{announce, with_progress},
     find, input, interrupt,
-    limits::{self, Exceeded},
-    looking::Looking,
     page::Page,
-    question, reboot,
-    render::{self, Asked, Graded, Pace},
+    question,
+    render::{self, Asked, Graded},
     script_output::{Filtered, ScriptOutput},
-    serve::{self, Wishes, grade_status},
-    stage::{self, Stage},
-    talk, tools,
+    talk,
 };
 
 pub fn run(args: Start) -> Result<u8, Error> {
     let dir = find::lab(&args.lab)?;
-    let session = Session::at(&stage::home()?, &Name::from_dir(&dir)?);
+    let session = Session::at(&host::home()?, &Name::from_dir(&dir)?);
     let interactive = io::stdin().is_terminal();
     let watched = session.clone();
     interrupt::arm(&session, move || {
@@ -44,20 +48,21 @@ pub fn run(args: Start) -> Result<u8, Error> {
             )
         })
     })?;
-    if interactive {
-        tools::tell_missing();
+    let missing = tools::missed_by_learners();
+    if interactive && !missing.programs.is_empty() {
+        let advice = missing.advice();
+        eprintln!("Nodes use the tools on this machine, which is missing {advice}.");
     }
     let mut stage = if wants_resume(&args, &session, interactive)? {
         require_same_lab(&session, &dir)?;
-        Stage::resume(session.clone())?
+        Stage::resume(session.clone(), &announce)?
     } else {
-        let seed = match args.seed {
-            Some(seed) => seed,
-            None => random_seed().map_err(|error| Error::Failed(error.to_string()))?,
-        };
+        let seed = seed_or_random(args.seed)?;
         let given = args.given.iter().cloned().collect();
         let lab = grade::load_with(&dir, seed, &given)?;
-        Stage::prepare(lab, session.clone(), stage::engine(&args.engine))?
+        with_progress("starting", |on_event| {
+            Stage::prepare(lab, session.clone(), args.engine.overrides(), on_event)
+        })?
     };
     if !interactive {
         return batch(&stage, &args);
@@ -75,10 +80,7 @@ pub fn run(args: Start) -> Result<u8, Error> {
         if !wishes.reset.load(Ordering::SeqCst) {
             break wishes;
         }
-        let record = session.load()?;
-        let lab = grade::load_with(&record.lab_dir, record.seed, &record.given)?;
-        drop(stage);
-        stage = Stage::prepare(lab, session.clone(), record.engine)?;
+        stage = with_progress("starting", |on_event| stage.reset(on_event))?;
     };
     farewell(&stage, &wishes)
 }
@@ -101,7 +103,7 @@ fn require_same_lab(session: &Session, dir: &Path) -> Result<(), Error> {
 /// Whether to resume an earlier run. Asks the user unless a flag decides.
 fn wants_resume(args: &Start, session: &Session, interactive: bool) -> Result<bool, Error> {
     if session.is_running() {
-        return Err(lab_format::session::Error::Busy(session.name.clone()).into());
+        return Err(session::Error::Busy(session.name.clone()).into());
     }
     if args.resume {
         // A run that was killed early may have left a directory without a record.
@@ -167,7 +169,7 @@ fn greet(stage: &Stage) -> Result<(), Error> {
         stage.lab.seed
     );
     let asked = Asked {
-        lab: &stage.lab,
+        lab: &LabView::new(&stage.lab),
         pace: stage.pace()?,
         clock: None,
         page: Page::for_stdout(),
@@ -191,30 +193,10 @@ fn attend(stage: &Stage, wishes: &Wishes) -> Result<(), Error> {
             if wishes.any() {
                 return Ok(());
             }
-            if !reboot::reopens(stage, &boots)? {
-                return reboot::settle(stage, &boots);
+            if !reboot::reopens(stage, &boots, &announce)? {
+                return reboot::settle(stage, &boots, &announce);
             }
         }
-    })
-}
-
-/// Does `work` while another thread answers `check`, `task` and `hint`.
-pub(super) fn serving<T>(
-    stage: &Stage,
-    wishes: &Wishes,
-    work: impl FnOnce() -> Result<T, Error>,
-) -> Result<T, Error> {
-    let listener = serve::listen(&stage.session.socket())?;
-    let (done, working) = io::pipe().map_err(|source| Error::Io {
-        what: "listen on",
-        path: stage.session.socket(),
-        source,
-    })?;
-    // The nodes die with the thread that spawned them, so `work` stays on this thread.
-    std::thread::scope(|scope| {
-        scope.spawn(|| serve::serve(&listener, stage, wishes, &done));
-        let _working = working;
-        work()
     })
 }
 
@@ -242,10 +224,7 @@ fn wait(child: &mut Child, wishes: &Wishes, fabric: &Fabric) -> Result<(), Error
 
 /// Grades the lab on exit. Omits the details if the last `check` showed the same.
 fn farewell(stage: &Stage, wishes: &Wishes) -> Result<u8, Error> {
-    let report = {
-        let line = Looking::on_stderr("checking");
-        stage.check(&|what| line.at(what))
-    };
+    let report = with_progress("checking", |on_event| stage.check(on_event));
     let words = format!(
         "The nodes are switched off. `kubedrill start {0}` picks up where you left off, \
          `kubedrill stop {0}` deletes the lab.",
@@ -257,26 +236,27 @@ fn farewell(stage: &Stage, wishes: &Wishes) -> Result<u8, Error> {
         Ok(report) => report,
         Err(error) => {
             interrupt::yield_to_signal();
-            error.show();
+            error::show(&error);
             eprintln!("\nNothing was graded. Your files are kept.\n{words}");
             return Ok(error.status());
         }
     };
     let pace = remember(stage, &report);
+    let lab = LabView::with_grade(&stage.lab, &report);
     if wishes.was_told(&report) {
         println!(
             "No change since your last `check`. {}",
             render::score(&report, page)
         );
-        print!("{}", render::lead_on(&report, &stage.lab, page));
+        print!("{}", render::lead_on(&report, &lab, page));
     } else {
         // Print the review first, so that the grade stays on screen.
         if report.solved() && page.rows.is_some() {
-            println!("{}\n", page.text("", &stage.lab.review));
+            println!("{}\n", page.text("", &lab.review));
         }
         let graded = Graded {
             report: &report,
-            lab: &stage.lab,
+            lab: &lab,
             pace: &pace,
             page: page.less(words.lines().count() + 1),
         };
@@ -289,7 +269,7 @@ fn farewell(stage: &Stage, wishes: &Wishes) -> Result<u8, Error> {
 /// Saves a grade. A failure is only reported, so that the grade is still shown.
 fn remember(stage: &Stage, report: &Report) -> Pace {
     stage.remember(report).unwrap_or_else(|error| {
-        error.show();
+        error::show(&error);
         Pace::default()
     })
 }
@@ -297,11 +277,9 @@ fn remember(stage: &Stage, report: &Report) -> Pace {
 /// Runs standard input as a script, then prints the grade.
 fn batch(stage: &Stage, args: &Start) -> Result<u8, Error> {
     eprintln!("Ready after {:.2} s.", stage.took.as_secs_f64());
-    let exec = Exec {
-        env: stage.environment(),
-        ..Exec::new(["bash", "-s"])
-    };
-    let mut command = stage.fabric.command(stage.lab.home_node(), &exec)?;
+    let mut command = stage
+        .fabric
+        .command(stage.lab.home_node(), &stage.script_shell())?;
     let failed = |source| Error::Io {
         what: "run the script on",
         path: stage.lab.home_node().into(),
@@ -319,7 +297,7 @@ fn batch(stage: &Stage, args: &Start) -> Result<u8, Error> {
         let files = stage.session.fabric_dir();
         let run = limits::run(
             &mut command,
-            &args.limits,
+            &args.limits.into(),
             &files,
             &is_stopped,
             Filtered::new(io::stderr()),
@@ -347,20 +325,24 @@ fn batch(stage: &Stage, args: &Start) -> Result<u8, Error> {
             }
         }
         None => {
-            if reboot::follow(&stage.fabric, &boots, stage.lab.home_node()).is_some() {
+            if reboot::follow(&stage.fabric, &boots, stage.lab.home_node(), &announce).is_some() {
                 eprintln!("That ended the script.");
             } else if !ended.success() {
                 eprintln!("The script failed ({ended}).");
             }
-            reboot::settle(stage, &boots)?;
+            reboot::settle(stage, &boots, &announce)?;
             stage.check(&|_| ())?
         }
     };
     remember(stage, &report);
     let text = match args.format {
-        Format::Json => serve::json(&report)?,
+        Format::Json => render::json(&report)?,
         // Print the full report, since there is no shell in which to ask for more.
-        Format::Text => render::report(&report, Some(&stage.lab), Page::for_stdout()),
+        Format::Text => render::report(
+            &report,
+            Some(&LabView::with_grade(&stage.lab, &report)),
+            Page::for_stdout(),
+        ),
     };
     io::stdout()
         .write_all(talk::printable(&text, Page::for_stdout().paint).as_bytes())

@@ -2,7 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use lab_format::{
+use engine::{
+    control::Request,
+    host,
     progress::{self, Kind},
     session::{Record, Session},
 };
@@ -12,8 +14,6 @@ use crate::{
     args::Which,
     client,
     error::{Error, status},
-    serve::Request,
-    stage,
 };
 
 /// How long to wait for the lab's process to release the session.
@@ -23,13 +23,13 @@ pub fn run(args: &Which) -> Result<u8, Error> {
     let session = match &args.lab {
         // A damaged session must be removable too, so its record is not read.
         Some(name) => {
-            let session = super::named(&stage::home()?, name)?;
-            let exam = Session::for_exam(&stage::home()?, &session.name);
+            let session = super::named(&host::home()?, name)?;
+            let exam = Session::for_exam(&host::home()?, &session.name);
             if !session.dir().exists() && exam.dir().exists() {
                 return remove_exam(&exam);
             }
             if !session.dir().exists() {
-                return Err(lab_format::session::Error::Missing(session.name).into());
+                return Err(engine::session::Error::Missing(session.name).into());
             }
             session
         }
@@ -37,7 +37,7 @@ pub fn run(args: &Which) -> Result<u8, Error> {
     };
     let (is_running, record) = (session.is_running(), session.load().ok());
     if is_running {
-        client::ask_running(&session, &Request::new("stop", None))?;
+        client::ask_running(&session, &Request::Stop, false)?;
         let begun = Instant::now();
         while session.is_running() {
             if begun.elapsed() > PATIENCE {
@@ -82,7 +82,7 @@ pub fn remove(session: &Session) -> Result<u8, Error> {
 
 /// Reports that a lab was deleted, and mentions its best result.
 fn tell_gone(session: &Session, record: Option<Record>) -> Result<(), Error> {
-    let home = stage::home()?;
+    let home = host::home()?;
     let record = record.filter(|record| record.lab == session.name);
     let best = record.and_then(|record| progress::best(&home, Kind::Lab, &record.lab_dir));
     let best = best.map_or(String::new(), |best| result(&best));

@@ -1,8 +1,8 @@
 //! Works out which running lab, and which of its tasks, a command line refers to.
 
-use lab_format::session::Session;
+use engine::{host, session::Session};
 
-use crate::{error::Error, find, stage};
+use crate::{error::Error, find};
 
 /// Resolves the arguments to a lab and a task. A single argument is a task unless it names a lab, a
 /// session or a running exam.
@@ -10,7 +10,7 @@ pub(super) fn meant<'a>(
     first: Option<&'a str>,
     second: Option<&str>,
 ) -> Result<(Option<&'a str>, Option<String>), Error> {
-    let home = stage::home()?;
+    let home = host::home()?;
     let is_lab = match first {
         Some(first) => {
             let is_started =
@@ -27,7 +27,7 @@ pub(super) fn meant<'a>(
 
 /// The running lab of an exam. `wanted` names the lab or the exam; `None` matches any.
 fn lab_of_an_exam(wanted: Option<&str>) -> Result<Option<Session>, Error> {
-    for room in Session::all_exams(&stage::home()?)? {
+    for room in Session::all_exams(&host::home()?)? {
         let labs = room.labs()?;
         let mut fitting = labs
             .into_iter()

@@ -1,0 +1,48 @@
+//! Shows the engine's events on standard error.
+
+use engine::{Event, NodeChange, OnEvent, StartStep};
+
+use crate::{page::Page, progress_line::Looking};
+
+/// Does `work`, and shows its steps on a progress line that begins with `doing`.
+pub fn with_progress<T>(doing: &'static str, work: impl FnOnce(OnEvent<'_>) -> T) -> T {
+    let line = Looking::on_stderr(doing);
+    work(&|event| match event {
+        Event::Starting(step) => line.at(&step_name(step)),
+        Event::Checking(name) => line.at(&name),
+        other => announce(other),
+    })
+}
+
+fn step_name(step: StartStep) -> String {
+    match step {
+        StartStep::Nodes => "the nodes".into(),
+        StartStep::Cluster => "the cluster".into(),
+        StartStep::Setup { number, total } => {
+            format!("step {number} of {total} of the lab's setup")
+        }
+        StartStep::Baseline => "recording the original state".into(),
+        StartStep::Faults => "final preparations".into(),
+    }
+}
+
+/// Prints an event, unless it only reports progress.
+pub fn announce(event: Event) {
+    let text = match event {
+        Event::Starting(_) | Event::Checking(_) => return,
+        Event::AwaitingApi => "Waiting up to 15 s for the API server to respond.".into(),
+        Event::ApiUnavailable => "The API server is still not responding. If it worked before, \
+                                  check\n`crictl ps -a` and `crictl logs`."
+            .into(),
+        Event::Node(node, NodeChange::ShuttingDown) => format!("\n{node} is shutting down."),
+        Event::Node(node, NodeChange::Rebooting) => format!("{node} is rebooting."),
+        Event::Node(node, NodeChange::SwitchedOff) => format!("{node} is switched off."),
+        Event::Node(_, NodeChange::SwitchingOn) => {
+            "Your shell runs there, so it is switched on again. `exit` leaves the lab.".into()
+        }
+        Event::Node(node, NodeChange::Up) => format!("{node} is up again."),
+    };
+    for line in text.split('\n') {
+        eprintln!("{}", Page::for_stderr().hang("", "", line));
+    }
+}

@@ -1,0 +1,134 @@
+//! The socket of a running lab, which nodes and other terminals use for `check`, `task`, `hint` and
+//! the other lab commands.
+//!
+//! Each connection carries one [`Request`], any number of events and one [`Reply`], each a line of
+//! JSON. They are data; the client renders them.
+
+mod server;
+
+use std::{
+    fs,
+    io::{self, BufRead, BufReader, Write},
+    os::{fd::AsRawFd, unix::net::UnixStream},
+    path::{Path, PathBuf},
+};
+
+use grade::Report;
+use serde::{Deserialize, Serialize};
+pub use server::{Wishes, serving};
+
+use crate::{
+    Event, OnEvent,
+    exam::{ExamCommand, ExamView},
+    view::{HintStatus, HintView, LabView, Pace},
+};
+
+/// A lab command. A task is given by its id or its number.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub enum Request {
+    /// Grades the lab, to show one task or all.
+    Check(Option<String>),
+    /// The overview, a task, `all` or `review`.
+    Task(Option<String>),
+    /// Takes a task's next hint, or lists how many are left.
+    Hint(Option<String>),
+    /// Asks whether the lab is part of an exam.
+    Mode,
+    Reset,
+    Stop,
+    Leave {
+        command: ExamCommand,
+        /// Whether the client can ask the user for confirmation, and hasn't yet.
+        can_ask: bool,
+    },
+}
+
+/// The result of a request.
+#[derive(Debug, Serialize, Deserialize)]
+pub enum Response {
+    Grade {
+        lab: LabView,
+        report: Box<Report>,
+        pace: Pace,
+        /// The id of the task that was asked for, if any.
+        task: Option<String>,
+        /// Why the grade could not be saved, if so.
+        save_error: Option<String>,
+    },
+    Tasks {
+        lab: LabView,
+        pace: Pace,
+        /// `None` outside an exam.
+        exam: Option<ExamView>,
+        selection: Selection,
+    },
+    Review(String),
+    Hints(Vec<HintStatus>),
+    /// There is no hint if the task has none.
+    Hint(HintStatus, Option<HintView>),
+    Mode {
+        is_exam: bool,
+    },
+    Resetting,
+    /// The lab will be stopped or left.
+    Accepted,
+    /// A question that the user must confirm. Then send the request again without `can_ask`.
+    Confirm(String),
+    Error {
+        status: u8,
+        message: String,
+    },
+}
+
+/// Which part of the assignment was asked for.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub enum Selection {
+    Overview,
+    /// The task with this zero-based index.
+    Task(usize),
+    All,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Reply {
+    pub response: Response,
+    /// Whether NO_COLOR was set where the lab was started. A node's shell doesn't inherit it.
+    pub no_color: bool,
+}
+
+/// One line from the lab.
+#[derive(Debug, Serialize, Deserialize)]
+enum Message {
+    Event(Event),
+    Reply(Box<Reply>),
+}
+
+/// Sends `request` to the lab at `socket` and waits for its reply.
+///
+/// # Errors
+/// Nothing is listening, or the reply is malformed.
+pub fn send(socket: &Path, request: &Request, on_event: OnEvent<'_>) -> io::Result<Reply> {
+    let stream = with_short_path(socket, UnixStream::connect)?;
+    write_line(&stream, request)?;
+    for line in BufReader::new(&stream).lines() {
+        match serde_json::from_str(&line?)? {
+            Message::Event(event) => on_event(event),
+            Message::Reply(reply) => return Ok(*reply),
+        }
+    }
+    Err(io::ErrorKind::UnexpectedEof.into())
+}
+
+fn write_line(mut stream: &UnixStream, value: &impl Serialize) -> io::Result<()> {
+    let mut line = serde_json::to_vec(value)?;
+    line.push(b'\n');
+    stream.write_all(&line)
+}
+
+/// Calls `open` with a path to `socket` through `/proc/self/fd`, which always fits the length limit
+/// for socket paths.
+fn with_short_path<T>(socket: &Path, open: fn(PathBuf) -> io::Result<T>) -> io::Result<T> {
+    let dir = fs::File::open(socket.parent().unwrap_or(Path::new("/")))?;
+    let short = PathBuf::from(format!("/proc/self/fd/{}", dir.as_raw_fd()));
+    open(short.join(socket.file_name().unwrap_or_default()))
+}

@@ -1,0 +1,309 @@
+//! Answers the requests on a lab's socket.
+
+use std::{
+    env, fs,
+    io::{self, BufRead, BufReader},
+    os::{
+        fd::AsFd,
+        unix::{
+            fs::PermissionsExt,
+            net::{UnixListener, UnixStream},
+        },
+    },
+    path::Path,
+    sync::{
+        Mutex,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
+
+use grade::Report;
+use lab_format::{Lab, model::Task};
+use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+
+use super::{Message, Reply, Request, Response, Selection, with_short_path, write_line};
+use crate::{
+    Error, OnEvent, Stage,
+    exam::{Clock, Said},
+    host::PARENT,
+    view::{HintStatus, HintView, LabView},
+};
+
+/// A client that stalls must not keep others waiting for long.
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// State shared between the request handler and the thread that runs the lab.
+#[derive(Debug, Default)]
+pub struct Wishes {
+    pub reset: AtomicBool,
+    pub stop: AtomicBool,
+    /// Whether the lab is running a script, which can't start over.
+    is_script: bool,
+    /// `None` outside an exam.
+    pub clock: Option<Clock>,
+    /// The report from the last `check` of the whole lab, if any.
+    told: Mutex<Option<Report>>,
+}
+
+impl Wishes {
+    /// The state for a lab in an exam.
+    pub fn exam(clock: Clock) -> Self {
+        Self {
+            clock: Some(clock),
+            ..Self::default()
+        }
+    }
+
+    /// The state for a lab that runs a script from standard input.
+    pub fn script() -> Self {
+        Self {
+            is_script: true,
+            ..Self::default()
+        }
+    }
+
+    /// Whether `report` has nothing new compared with the last `check`.
+    pub fn was_told(&self, report: &Report) -> bool {
+        let told = self.told.lock();
+        told.is_ok_and(|told| told.as_ref().is_some_and(|told| told.says_as_much(report)))
+    }
+
+    /// Whether a reset or a stop was requested.
+    pub fn any(&self) -> bool {
+        self.reset.load(Ordering::SeqCst) || self.stop.load(Ordering::SeqCst)
+    }
+}
+
+/// Does `work` while another thread answers the lab's socket.
+///
+/// # Errors
+/// The socket can't be created, or `work` fails.
+pub fn serving<T>(
+    stage: &Stage,
+    wishes: &Wishes,
+    work: impl FnOnce() -> Result<T, Error>,
+) -> Result<T, Error> {
+    let socket = stage.session.socket();
+    let opened = listen(&socket).and_then(|listener| Ok((listener, io::pipe()?)));
+    let (listener, (done, working)) = opened.map_err(|source| Error::Io {
+        what: "listen on",
+        path: socket,
+        source,
+    })?;
+    // The nodes die with the thread that spawned them, so `work` stays on this thread.
+    std::thread::scope(|scope| {
+        scope.spawn(|| serve(&listener, stage, wishes, &done));
+        let _working = working;
+        work()
+    })
+}
+
+fn listen(socket: &Path) -> io::Result<UnixListener> {
+    // A killed kubedrill may have left a stale socket.
+    let _ = fs::remove_file(socket);
+    let listener = with_short_path(socket, UnixListener::bind)?;
+    // A node's root is a different user on the host.
+    fs::set_permissions(socket, fs::Permissions::from_mode(0o777))?;
+    listener.set_nonblocking(true)?;
+    Ok(listener)
+}
+
+/// Serves requests until the other end of `done` is closed. An error ends only its own connection.
+fn serve(listener: &UnixListener, stage: &Stage, wishes: &Wishes, done: &io::PipeReader) {
+    loop {
+        let mut ends =
+            [done.as_fd(), listener.as_fd()].map(|fd| PollFd::new(fd, PollFlags::POLLIN));
+        if poll(&mut ends, PollTimeout::NONE).is_ok() && ends[0].any() == Some(true) {
+            return;
+        }
+        match listener.accept() {
+            Ok((stream, _)) => {
+                if let Err(error) = answer(&stream, stage, wishes) {
+                    tracing::debug!(%error, "a client's connection failed");
+                }
+            }
+            // Don't spin while there are no file descriptors left.
+            Err(_) => std::thread::sleep(Duration::from_millis(5)),
+        }
+    }
+}
+
+fn answer(stream: &UnixStream, stage: &Stage, wishes: &Wishes) -> io::Result<()> {
+    stream.set_nonblocking(false)?;
+    stream.set_read_timeout(Some(CLIENT_TIMEOUT))?;
+    stream.set_write_timeout(Some(CLIENT_TIMEOUT))?;
+    let mut line = String::new();
+    BufReader::new(io::Read::take(stream, 1 << 16)).read_line(&mut line)?;
+    let request: Request = serde_json::from_str(&line)?;
+    tracing::debug!(?request, "received");
+    // The client may have disconnected.
+    let on_event = |event| drop(write_line(stream, &Message::Event(event)));
+    let response = match &wishes.clock {
+        Some(clock) => respond_in_exam(request, stage, clock),
+        None => respond(request, stage, wishes, &on_event),
+    };
+    let reply = Reply {
+        response: response.unwrap_or_else(|error| Response::Error {
+            status: error.status(),
+            message: error.to_string(),
+        }),
+        no_color: env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty()),
+    };
+    write_line(stream, &Message::Reply(Box::new(reply)))
+}
+
+fn respond(
+    request: Request,
+    stage: &Stage,
+    wishes: &Wishes,
+    on_event: OnEvent<'_>,
+) -> Result<Response, Error> {
+    let refuse = |message: &str| Err(Error::Usage(message.into()));
+    match request {
+        Request::Check(task) => check(task.as_deref(), stage, wishes, on_event),
+        Request::Task(task) => tasks(task.as_deref(), stage, None),
+        Request::Hint(task) => hint(task.as_deref(), stage),
+        Request::Mode => Ok(Response::Mode { is_exam: false }),
+        Request::Leave { command, .. } => refuse(&format!(
+            "`{}` works only in an exam; use `exit` to leave and grade this lab",
+            command.name()
+        )),
+        Request::Reset if wishes.is_script => {
+            refuse("this lab is running a script and can't start over; `kubedrill stop` stops it")
+        }
+        Request::Reset => {
+            wishes.reset.store(true, Ordering::SeqCst);
+            Ok(Response::Resetting)
+        }
+        // Otherwise a submission could turn its failure into "no grade".
+        Request::Stop if env::var_os(PARENT).is_some() => {
+            refuse("this lab is being graded and can't be stopped")
+        }
+        Request::Stop => {
+            wishes.stop.store(true, Ordering::SeqCst);
+            Ok(Response::Accepted)
+        }
+    }
+}
+
+/// An exam has no `check` and no `hint`.
+fn respond_in_exam(request: Request, stage: &Stage, clock: &Clock) -> Result<Response, Error> {
+    let name = match request {
+        Request::Task(task) => return tasks(task.as_deref(), stage, Some(clock)),
+        Request::Mode => return Ok(Response::Mode { is_exam: true }),
+        Request::Leave { command, can_ask } => {
+            return Ok(match clock.take(&command, can_ask)? {
+                Said::Leaves(_) => Response::Accepted,
+                Said::Asks(question) => Response::Confirm(question),
+            });
+        }
+        Request::Check(_) => "check",
+        Request::Hint(_) => "hint",
+        Request::Reset => "reset",
+        Request::Stop => "stop",
+    };
+    Err(Error::Usage(format!(
+        "there is no `{name}` in an exam: it is graded at the end. `next` opens the next lab, \
+         `finish` ends the exam."
+    )))
+}
+
+fn check(
+    wanted: Option<&str>,
+    stage: &Stage,
+    wishes: &Wishes,
+    on_event: OnEvent<'_>,
+) -> Result<Response, Error> {
+    let task = wanted.map(|wanted| find(&stage.lab, wanted)).transpose()?;
+    let report = stage.check(on_event)?;
+    // Show the grade even if it can't be saved.
+    let pace = stage.remember(&report);
+    if let (None, Ok(mut told)) = (task, wishes.told.lock()) {
+        *told = Some(report.clone());
+    }
+    Ok(Response::Grade {
+        lab: LabView::with_grade(&stage.lab, &report),
+        report: Box::new(report),
+        task: task.map(|task| task.id.clone()),
+        save_error: pace.as_ref().err().map(Error::to_string),
+        pace: pace.unwrap_or_default(),
+    })
+}
+
+/// Finds a task by id or number.
+///
+/// # Errors
+/// There is no such task.
+fn find<'a>(lab: &'a Lab, wanted: &str) -> Result<&'a Task, Error> {
+    let tasks = &lab.tasks;
+    let by_id = tasks.iter().find(|task| task.id == wanted);
+    let by_number = || {
+        let at = wanted.parse::<usize>().ok()?.checked_sub(1)?;
+        tasks.get(at)
+    };
+    by_id.or_else(by_number).ok_or_else(|| {
+        let ids: Vec<_> = tasks.iter().map(|task| task.id.as_str()).collect();
+        let near = lab_format::diagnostic::nearest(wanted, &ids);
+        Error::Usage(match near {
+            Some(near) => format!("there is no task `{wanted}`; did you mean `{near}`?"),
+            None => format!(
+                "there is no task `{wanted}`; choose from {}",
+                ids.join(", ")
+            ),
+        })
+    })
+}
+
+/// Answers `task`: an overview, one task, `all`, or the `review` of a lab that is solved.
+fn tasks(wanted: Option<&str>, stage: &Stage, clock: Option<&Clock>) -> Result<Response, Error> {
+    let (lab, pace) = (&stage.lab, stage.pace()?);
+    let is_solved = |task: &Task| pace.solved_after.contains_key(&task.id);
+    let selection = match wanted.map(|wanted| (wanted, find(lab, wanted))) {
+        None => Selection::Overview,
+        Some((_, Ok(task))) => Selection::Task(
+            lab.tasks
+                .iter()
+                .take_while(|other| other.id != task.id)
+                .count(),
+        ),
+        Some(("all", _)) => Selection::All,
+        Some(("review", _)) if clock.is_none() && lab.tasks.iter().all(is_solved) => {
+            return Ok(Response::Review(lab.review.clone()));
+        }
+        Some(("review", _)) => {
+            let message = "the review is available once `check` shows that the lab is solved";
+            return Err(Error::Usage(message.into()));
+        }
+        Some((_, Err(error))) => return Err(error),
+    };
+    Ok(Response::Tasks {
+        lab: LabView::new(lab),
+        pace,
+        exam: clock.map(Clock::view),
+        selection,
+    })
+}
+
+fn hint(wanted: Option<&str>, stage: &Stage) -> Result<Response, Error> {
+    let mut record = stage.session.load()?;
+    let Some(wanted) = wanted else {
+        let status =
+            |task: &Task| HintStatus::new(task, record.hints.get(&task.id).copied().unwrap_or(0));
+        return Ok(Response::Hints(
+            stage.lab.tasks.iter().map(status).collect(),
+        ));
+    };
+    let task = find(&stage.lab, wanted)?;
+    let taken = record.hints.entry(task.id.clone()).or_insert(0);
+    // The last hint can be read again at no further cost.
+    let is_new = *taken < task.hints.len();
+    *taken = taken.saturating_add(1).min(task.hints.len());
+    let hint = task.hints[..*taken].last().map(|hint| HintView {
+        text: hint.text.clone(),
+        cost_percent: is_new.then_some(hint.cost),
+    });
+    let status = HintStatus::new(task, *taken);
+    stage.session.save(&record)?;
+    Ok(Response::Hint(status, hint))
+}

@@ -1,0 +1,45 @@
+//! What the engine reports while a caller waits.
+
+use serde::{Deserialize, Serialize};
+
+/// Receives events, possibly on another thread than the caller's.
+pub type OnEvent<'a> = &'a (dyn Fn(Event) + Sync);
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Event {
+    /// A lab that is starting has reached this step.
+    Starting(StartStep),
+    /// The check of this name has begun.
+    Checking(String),
+    /// After a resume or a reboot, the API server is taking longer than a healthy one would.
+    AwaitingApi,
+    /// It never responded. The lab goes on, since the student may be in the middle of a repair.
+    ApiUnavailable,
+    /// The node of this name is shutting down or coming back.
+    Node(String, NodeChange),
+}
+
+/// The steps of starting a lab, in order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum StartStep {
+    Nodes,
+    Cluster,
+    /// One of the lab's own steps. `number` starts at 1.
+    Setup {
+        number: usize,
+        total: usize,
+    },
+    /// The grader records the original state.
+    Baseline,
+    Faults,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum NodeChange {
+    ShuttingDown,
+    Rebooting,
+    SwitchedOff,
+    /// The student's shell runs there, so it can't stay off.
+    SwitchingOn,
+    Up,
+}

@@ -1,0 +1,332 @@
+//! An exam as seen from one of its labs: the clock, the other labs, and moving between them.
+
+use std::{
+    sync::{
+        Mutex,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::{Duration, Instant},
+};
+
+use serde::{Deserialize, Serialize};
+
+use crate::Error;
+
+/// The state of the exam that the current lab belongs to.
+#[derive(Debug)]
+pub struct Clock {
+    /// All labs, in the pack's order.
+    labs: Vec<Place>,
+    /// The index of the current lab.
+    here: usize,
+    ends: Instant,
+    /// Whether the student has confirmed once that `next` is final.
+    warned: AtomicBool,
+    leave: Mutex<Option<Leave>>,
+}
+
+/// What the student sees of the exam at one moment.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct ExamView {
+    /// All labs, in the pack's order.
+    pub labs: Vec<Place>,
+    /// The index of the current lab.
+    pub here: usize,
+    pub time_left: Duration,
+}
+
+/// What the student sees of one lab in the exam.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Place {
+    pub lab: String,
+    pub title: String,
+    /// Percent of the exam.
+    pub weight: u32,
+    pub state: State,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum State {
+    Here,
+    Done,
+    Skipped,
+    ToCome,
+}
+
+/// How the student leaves a lab in an exam.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Leave {
+    Next,
+    Skip,
+    Finish,
+    /// To the lab with this zero-based index.
+    Goto(usize),
+}
+
+/// The outcome of an exam command.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Said {
+    Leaves(Leave),
+    /// The student must confirm first.
+    Asks(String),
+}
+
+/// A command that leaves a lab in an exam.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub enum ExamCommand {
+    Next,
+    Skip,
+    /// To the lab with this number or name.
+    Goto(Option<String>),
+    Finish,
+}
+
+impl ExamCommand {
+    /// What the student types.
+    pub fn name(&self) -> &'static str {
+        match self {
+            Self::Next => "next",
+            Self::Skip => "skip",
+            Self::Goto(_) => "goto",
+            Self::Finish => "finish",
+        }
+    }
+}
+
+impl Clock {
+    pub fn new(labs: Vec<Place>, here: usize, ends: Instant, warned: bool) -> Self {
+        Self {
+            labs,
+            here,
+            ends,
+            warned: AtomicBool::new(warned),
+            leave: Mutex::new(None),
+        }
+    }
+
+    pub fn view(&self) -> ExamView {
+        ExamView {
+            labs: self.labs.clone(),
+            here: self.here,
+            time_left: self.time_left(),
+        }
+    }
+
+    pub(super) fn is_warned(&self) -> bool {
+        self.warned.load(Ordering::SeqCst)
+    }
+
+    pub fn time_left(&self) -> Duration {
+        self.ends.saturating_duration_since(Instant::now())
+    }
+
+    /// How the student chose to leave; `None` until they do.
+    pub fn left(&self) -> Option<Leave> {
+        self.leave.lock().ok().and_then(|word| *word)
+    }
+
+    /// Handles a command that leaves the lab. `can_ask` is false without a terminal, and once the
+    /// student has confirmed.
+    ///
+    /// # Errors
+    /// There is no such lab to go to.
+    pub fn take(&self, command: &ExamCommand, can_ask: bool) -> Result<Said, Error> {
+        let said = self.understand(command, can_ask)?;
+        if let (Said::Leaves(leave), Ok(mut wish)) = (&said, self.leave.lock()) {
+            *wish = Some(*leave);
+        }
+        Ok(said)
+    }
+
+    fn understand(&self, command: &ExamCommand, can_ask: bool) -> Result<Said, Error> {
+        let open = self.count(State::Skipped) + self.count(State::ToCome);
+        let can_ask = can_ask && open > 0 && !self.time_left().is_zero();
+        let leave = match command {
+            ExamCommand::Next if can_ask && !self.is_warned() => {
+                return Ok(Said::Asks(
+                    "`next` finishes this lab for good; use `skip` to come back to it later. \
+                     You won't be asked again. Finish this lab?"
+                        .into(),
+                ));
+            }
+            ExamCommand::Next => {
+                self.warned.store(true, Ordering::SeqCst);
+                Leave::Next
+            }
+            ExamCommand::Skip if open == 0 => {
+                return Err(Error::Usage(
+                    "there is no other lab to go to; `finish` ends the exam".into(),
+                ));
+            }
+            ExamCommand::Skip => Leave::Skip,
+            ExamCommand::Goto(lab) => self.find(lab.as_deref())?,
+            ExamCommand::Finish if can_ask => return Ok(Said::Asks(self.what_is_open())),
+            ExamCommand::Finish => Leave::Finish,
+        };
+        Ok(Said::Leaves(leave))
+    }
+
+    fn count(&self, state: State) -> usize {
+        self.labs.iter().filter(|lab| lab.state == state).count()
+    }
+
+    /// The confirmation prompt for `finish`, which says what is left to do.
+    fn what_is_open(&self) -> String {
+        let mut parts = Vec::new();
+        for (count, what) in [
+            (self.count(State::Skipped), "skipped"),
+            (self.count(State::ToCome), "not started"),
+        ] {
+            match count {
+                0 => {}
+                1 => parts.push(format!("1 lab was {what}")),
+                _ => parts.push(format!("{count} labs were {what}")),
+            }
+        }
+        let time = minutes(self.time_left());
+        let verb = if time.starts_with("1 ") { "is" } else { "are" };
+        format!("{}, {time} {verb} left. End the exam?", parts.join(", "))
+    }
+
+    /// The lab that `goto` names, by its number or its name.
+    fn find(&self, wanted: Option<&str>) -> Result<Leave, Error> {
+        let usage = |message: String| Err(Error::Usage(message));
+        let Some(wanted) = wanted else {
+            return usage("`goto` requires a lab, as in `goto 2`; `task` lists them".into());
+        };
+        let at = self
+            .labs
+            .iter()
+            .enumerate()
+            .position(|(at, lab)| lab.lab == wanted || (at + 1).to_string() == wanted);
+        let Some(at) = at else {
+            return usage(format!(
+                "the exam has no lab `{wanted}`; `task` shows the labs with their numbers"
+            ));
+        };
+        match self.labs[at].state {
+            State::Here => usage("you are already in that lab".into()),
+            State::Done => usage(format!(
+                "you finished lab {} with `next` and can't go back to it",
+                at + 1
+            )),
+            State::Skipped | State::ToCome => Ok(Leave::Goto(at)),
+        }
+    }
+}
+
+/// Formats an exam's remaining time: in minutes, rounded up, or in seconds below one minute.
+pub fn minutes(time: Duration) -> String {
+    match time.as_secs_f64() {
+        ..60.0 => format!("{} s", time.as_secs()),
+        ..=60.0 => "1 minute".to_owned(),
+        seconds => format!("{:.0} minutes", (seconds / 60.0).ceil()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn clock(states: &[State], seconds: u64) -> Clock {
+        let place = |state: &State| Place {
+            lab: format!("lab-{state:?}").to_lowercase(),
+            title: String::new(),
+            weight: 1,
+            state: *state,
+        };
+        let here = states.iter().position(|state| *state == State::Here);
+        Clock::new(
+            states.iter().map(place).collect(),
+            here.unwrap_or(0),
+            Instant::now() + Duration::from_secs(seconds),
+            false,
+        )
+    }
+
+    const MANY: [State; 5] = [
+        State::Done,
+        State::Skipped,
+        State::Here,
+        State::ToCome,
+        State::ToCome,
+    ];
+
+    #[test]
+    fn the_end_of_an_exam_is_asked_for_while_something_is_open() {
+        let question =
+            "1 lab was skipped, 2 labs were not started, 10 minutes are left. End the exam?";
+        let said = clock(&MANY, 600)
+            .take(&ExamCommand::Finish, true)
+            .expect("a word");
+        assert_eq!(said, Said::Asks(question.into()));
+        let done = [State::Done, State::Here];
+        for (states, seconds, can_ask) in [
+            (&MANY[..], 600, false),
+            (&MANY, 0, true),
+            (&done, 600, true),
+        ] {
+            let clock = clock(states, seconds);
+            let said = clock.take(&ExamCommand::Finish, can_ask).expect("a word");
+            assert_eq!(said, Said::Leaves(Leave::Finish));
+            assert_eq!(clock.left(), Some(Leave::Finish));
+        }
+    }
+
+    #[test]
+    fn next_says_once_that_it_is_for_good() {
+        let clock = clock(&MANY, 600);
+        // The question is repeated until the student has confirmed once.
+        for _ in 0..2 {
+            assert!(matches!(
+                clock.take(&ExamCommand::Next, true),
+                Ok(Said::Asks(_))
+            ));
+            assert_eq!(clock.left(), None);
+        }
+        for can_ask in [false, true] {
+            let said = clock.take(&ExamCommand::Next, can_ask).expect("a word");
+            assert_eq!(said, Said::Leaves(Leave::Next));
+        }
+    }
+
+    #[test]
+    fn one_goes_to_what_is_open_by_number_or_name() {
+        for (wanted, at) in [
+            (Some("2"), Some(1)),
+            (Some("lab-skipped"), Some(1)),
+            (Some("5"), Some(4)),
+            (Some("lab-done"), None),
+            (Some("3"), None),
+            (Some("6"), None),
+            (Some("0"), None),
+            (None, None),
+        ] {
+            let clock = clock(&MANY, 600);
+            let said = clock
+                .take(&ExamCommand::Goto(wanted.map(String::from)), true)
+                .ok();
+            assert_eq!(
+                said,
+                at.map(|at| Said::Leaves(Leave::Goto(at))),
+                "{wanted:?}"
+            );
+        }
+        let alone = clock(&[State::Done, State::Here], 600);
+        assert!(alone.take(&ExamCommand::Skip, true).is_err());
+    }
+
+    #[test]
+    fn a_minute_that_has_begun_counts() {
+        for (millis, text) in [
+            (0, "0 s"),
+            (59_900, "59 s"),
+            (60_000, "1 minute"),
+            (60_100, "2 minutes"),
+            (7_199_990, "120 minutes"),
+            (7_200_000, "120 minutes"),
+        ] {
+            assert_eq!(minutes(Duration::from_millis(millis)), text);
+        }
+    }
+}

@@ -1,0 +1,29 @@
+//! The lab engine: a lab's life cycle, faults, exams, proofs, submissions and a learner's progress.
+//!
+//! It returns data and reports [`Event`]s. It never prints and never parses arguments, so that any
+//! front end can use it. Probes and scoring belong in `grade`, and the format in `lab_format`.
+#![forbid(unsafe_code)]
+
+mod bootstrap;
+pub mod control;
+pub mod error;
+mod event;
+pub mod exam;
+mod faults;
+pub mod host;
+pub mod isolated_run;
+pub mod limits;
+pub mod progress;
+pub mod proof;
+pub mod provision;
+pub mod reboot;
+mod running_lab;
+pub mod script;
+pub mod session;
+pub mod submissions;
+pub mod tools;
+pub mod view;
+
+pub use error::Error;
+pub use event::{Event, NodeChange, OnEvent, StartStep};
+pub use running_lab::Stage;

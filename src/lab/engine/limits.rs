@@ -1,0 +1,456 @@
+//! Runs a script with limits on time, output, memory and disk usage.
+
+use std::{
+    collections::{HashMap, HashSet},
+    fmt, fs,
+    io::{self, Read, Write},
+    os::unix::fs::MetadataExt,
+    path::Path,
+    process::{Child, Command, ExitStatus, Stdio},
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+        mpsc,
+    },
+    thread,
+    time::{Duration, Instant},
+};
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// Limits for a script. 0 means no limit.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Limits {
+    /// Seconds. After that, the script is stopped and the state is graded.
+    pub time_limit: u64,
+    /// MiB, with the same effect.
+    pub output_limit: u64,
+    /// MiB of processes and in-memory files. Beyond that, the nodes are stopped without grading.
+    pub memory_limit: u64,
+    /// MiB of the nodes' files, with the same effect.
+    pub disk_limit: u64,
+}
+
+/// Why a script was stopped early.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Exceeded {
+    /// Seconds.
+    Time(u64),
+    /// MiB.
+    Output(u64),
+    /// MiB.
+    Memory(u64),
+    /// MiB.
+    Disk(u64),
+    /// Another terminal stopped the lab.
+    Stopped,
+}
+
+impl Exceeded {
+    /// Whether the nodes must be stopped at once, without grading.
+    pub fn ends_the_nodes(self) -> bool {
+        matches!(self, Self::Memory(_) | Self::Disk(_) | Self::Stopped)
+    }
+}
+
+impl fmt::Display for Exceeded {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Time(seconds) => write!(f, "the script ran for more than {seconds} s"),
+            Self::Output(mib) => write!(f, "the script printed more than {mib} MiB"),
+            Self::Memory(mib) => {
+                write!(f, "the lab's processes used more than {mib} MiB of memory")
+            }
+            Self::Disk(mib) => write!(f, "the nodes' files used more than {mib} MiB"),
+            Self::Stopped => f.write_str("another terminal stopped the lab"),
+        }
+    }
+}
+
+/// How often the limits are polled. Disk usage is slower to measure and has its own interval.
+const PAUSE: Duration = Duration::from_millis(50);
+const FILES_PAUSE: Duration = Duration::from_secs(1);
+
+/// How long to wait for remaining output after the script exits. Its background processes may keep
+/// the pipe open forever.
+const DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// Runs `command` within `limits`. With an output limit, both of its streams are copied to `out`;
+/// otherwise they stay as configured. The disk limit applies to the directory `files`. `is_stopped`
+/// is polled every 50 ms and cancels the run.
+///
+/// # Errors
+/// The command can't be spawned or waited for.
+pub fn run(
+    command: &mut Command,
+    limits: &Limits,
+    files: &Path,
+    is_stopped: &dyn Fn() -> bool,
+    mut out: impl Write + Send + 'static,
+) -> io::Result<(ExitStatus, Option<Exceeded>)> {
+    let printed = Arc::new(AtomicU64::new(0));
+    let (end, ended) = mpsc::channel::<()>();
+    if limits.output_limit > 0 {
+        let (reader, writer) = io::pipe()?;
+        command.stdout(writer.try_clone()?).stderr(writer);
+        let (printed, limit) = (printed.clone(), mib(limits.output_limit));
+        thread::spawn(move || {
+            copy(reader, &mut out, &printed, limit);
+            drop(end);
+        });
+    } else {
+        drop(end);
+    }
+    let mut child = command.spawn()?;
+    // Drop our write ends of the pipe, which would keep it open.
+    command.stdout(Stdio::null()).stderr(Stdio::null());
+    let (status, exceeded) = watch(&mut child, limits, files, is_stopped, &printed)?;
+    // Nothing is ever sent: the channel closes when the stream has ended.
+    let _ = ended.recv_timeout(DRAIN_TIMEOUT);
+    // A fast script can exceed a limit and exit between two polls.
+    let exceeded = exceeded
+        .or_else(|| files_over(limits, files))
+        .or_else(|| output_over(limits, printed.load(Ordering::Relaxed)));
+    Ok((status, exceeded))
+}
+
+/// Waits for the child to exit, and kills it if it exceeds a limit.
+fn watch(
+    child: &mut Child,
+    limits: &Limits,
+    files: &Path,
+    is_stopped: &dyn Fn() -> bool,
+    printed: &AtomicU64,
+) -> io::Result<(ExitStatus, Option<Exceeded>)> {
+    let begun = Instant::now();
+    let mut files_seen = begun;
+    loop {
+        if let Some(status) = child.try_wait()? {
+            return Ok((status, None));
+        }
+        let mut exceeded = over(limits, begun.elapsed(), printed.load(Ordering::Relaxed));
+        if exceeded.is_none() && files_seen.elapsed() > FILES_PAUSE {
+            exceeded = files_over(limits, files);
+            files_seen = Instant::now();
+        }
+        if is_stopped() {
+            exceeded = Some(Exceeded::Stopped);
+        }
+        if exceeded.is_some() {
+            child.kill()?;
+            return Ok((child.wait()?, exceeded));
+        }
+        thread::sleep(PAUSE);
+    }
+}
+
+/// The last `max_bytes` of a file of output, which a script may have made very long.
+///
+/// # Errors
+/// It can't be read.
+pub(crate) fn tail(file: &mut fs::File, max_bytes: u64) -> io::Result<String> {
+    let start = file.metadata()?.len().saturating_sub(max_bytes);
+    io::Seek::seek(file, io::SeekFrom::Start(start))?;
+    let mut bytes = Vec::new();
+    file.take(max_bytes).read_to_end(&mut bytes)?;
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
+}
+
+fn mib(limit: u64) -> u64 {
+    limit.saturating_mul(1 << 20)
+}
+
+fn over(limits: &Limits, ran: Duration, printed: u64) -> Option<Exceeded> {
+    if limits.time_limit > 0 && ran >= Duration::from_secs(limits.time_limit) {
+        return Some(Exceeded::Time(limits.time_limit));
+    }
+    if let Some(exceeded) = output_over(limits, printed) {
+        return Some(exceeded);
+    }
+    if limits.memory_limit > 0 && memory_bytes() > mib(limits.memory_limit) {
+        return Some(Exceeded::Memory(limits.memory_limit));
+    }
+    None
+}
+
+fn output_over(limits: &Limits, printed: u64) -> Option<Exceeded> {
+    let limit = limits.output_limit;
+    (limit > 0 && printed > mib(limit)).then_some(Exceeded::Output(limit))
+}
+
+fn files_over(limits: &Limits, files: &Path) -> Option<Exceeded> {
+    let limit = limits.disk_limit;
+    let is_over = limit > 0 && disk_bytes(files, mib(limit)) > mib(limit);
+    is_over.then_some(Exceeded::Disk(limit))
+}
+
+/// Copies `stream` to `out` until end of file. Output beyond the limit is counted but discarded.
+fn copy(mut stream: impl Read, out: &mut impl Write, printed: &AtomicU64, limit: u64) {
+    let mut buffer = [0; 1 << 14];
+    loop {
+        let count = match stream.read(&mut buffer) {
+            Ok(0) => return,
+            Ok(count) => count,
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
+            Err(_) => return,
+        };
+        let before = printed.fetch_add(count as u64, Ordering::Relaxed);
+        if limit > 0 && before > limit {
+            continue;
+        }
+        // Keep the script running even if the reader is gone.
+        let _ = out.write_all(&buffer[..count]).and_then(|()| out.flush());
+    }
+}
+
+/// Memory used by our descendants, which include the nodes: resident memory plus tmpfs files.
+fn memory_bytes() -> u64 {
+    let processes = descendants();
+    let own: u64 = processes.iter().map(|(_, bytes)| bytes).sum();
+    own + memory_files_bytes(processes.iter().map(|(pid, _)| *pid))
+}
+
+/// A file in `/proc`, where names need not be UTF-8; empty if the process has exited.
+fn read_lossy(path: &Path) -> String {
+    String::from_utf8_lossy(&fs::read(path).unwrap_or_default()).into_owned()
+}
+
+/// The PID and resident bytes of each descendant of this process.
+fn descendants() -> Vec<(u32, u64)> {
+    let mut parents: HashMap<u32, (u32, u64)> = HashMap::new();
+    for entry in fs::read_dir("/proc").into_iter().flatten().flatten() {
+        let Some(pid) = entry
+            .file_name()
+            .to_str()
+            .and_then(|name| name.parse().ok())
+        else {
+            continue;
+        };
+        let status = read_lossy(&entry.path().join("status"));
+        let number = |name: &str| -> u64 {
+            status
+                .lines()
+                .find_map(|line| line.strip_prefix(name))
+                .and_then(|rest| rest.split_whitespace().next()?.parse().ok())
+                .unwrap_or(0)
+        };
+        parents.insert(pid, (number("PPid:") as u32, number("VmRSS:") * 1024));
+    }
+    let own = std::process::id();
+    let descends = |mut pid: u32| {
+        // Bounded, in case PID reuse has produced a cycle.
+        for _ in 0..=parents.len() {
+            match parents.get(&pid) {
+                Some((parent, _)) if *parent == own => return true,
+                Some((parent, _)) => pid = *parent,
+                None => return false,
+            }
+        }
+        false
+    };
+    let below = parents.iter().filter(|(pid, _)| descends(**pid));
+    below.map(|(pid, (_, bytes))| (*pid, *bytes)).collect()
+}
+
+/// Bytes used on the tmpfs mounts that these processes see and we don't.
+fn memory_files_bytes(pids: impl Iterator<Item = u32>) -> u64 {
+    let mut known: HashSet<String> = memory_mounts("self").map(|(device, _)| device).collect();
+    let mut namespaces = HashSet::new();
+    let mut sum = 0;
+    for pid in pids {
+        let dir = Path::new("/proc").join(pid.to_string());
+        let namespace = fs::read_link(dir.join("ns/mnt")).ok();
+        if !namespaces.insert(namespace) {
+            continue;
+        }
+        for (device, place) in memory_mounts(&pid.to_string()) {
+            let place = dir.join("root").join(place.trim_start_matches('/'));
+            let Ok(system) = nix::sys::statvfs::statvfs(&place) else {
+                continue;
+            };
+            if known.insert(device) {
+                let blocks = system.blocks().saturating_sub(system.blocks_free());
+                sum += blocks * system.fragment_size();
+            }
+        }
+    }
+    sum
+}
+
+/// The device and mount point of each tmpfs that a process sees.
+fn memory_mounts(process: &str) -> impl Iterator<Item = (String, String)> {
+    let path = Path::new("/proc").join(process).join("mountinfo");
+    let text = read_lossy(&path);
+    let mounts: Vec<_> = text.lines().filter_map(memory_mount).collect();
+    mounts.into_iter()
+}
+
+/// Parses a line of mountinfo (proc(5)); `None` unless it is a tmpfs.
+fn memory_mount(line: &str) -> Option<(String, String)> {
+    let (mount, system) = line.split_once(" - ")?;
+    if !system.starts_with("tmpfs ") {
+        return None;
+    }
+    let mut fields = mount.split(' ').skip(2);
+    let (device, place) = (fields.next()?, fields.nth(1)?);
+    let mut plain = place.to_owned();
+    for (escape, one) in [
+        ("\\040", " "),
+        ("\\011", "\t"),
+        ("\\012", "\n"),
+        ("\\134", "\\"),
+    ] {
+        plain = plain.replace(escape, one);
+    }
+    Some((device.to_owned(), plain))
+}
+
+/// The disk usage of `dir`. Stops counting once it exceeds `enough`. A tree that is too deep to
+/// measure could hide anything, so it exceeds every limit.
+fn disk_bytes(dir: &Path, enough: u64) -> u64 {
+    const BLOCK_BYTES: u64 = 512;
+    let mut sum = 0;
+    let mut rest = vec![dir.to_owned()];
+    while let Some(dir) = rest.pop() {
+        let entries = fs::read_dir(dir);
+        if entries
+            .as_ref()
+            .is_err_and(|error| error.kind() == io::ErrorKind::InvalidFilename)
+        {
+            return u64::MAX;
+        }
+        for entry in entries.into_iter().flatten().flatten() {
+            let Ok(metadata) = entry.metadata() else {
+                continue;
+            };
+            sum += metadata.blocks() * BLOCK_BYTES;
+            if sum > enough {
+                return sum;
+            }
+            if metadata.is_dir() {
+                rest.push(entry.path());
+            }
+        }
+    }
+    sum
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Mutex;
+
+    use super::*;
+
+    /// Captures the output.
+    #[derive(Clone, Default)]
+    struct Screen(Arc<Mutex<Vec<u8>>>);
+
+    impl Write for Screen {
+        fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+            self.0.lock().expect("a screen").write(bytes)
+        }
+        fn flush(&mut self) -> io::Result<()> {
+            Ok(())
+        }
+    }
+
+    fn shell(script: &str, limits: Limits, files: &Path) -> (String, bool, Option<Exceeded>) {
+        let screen = Screen::default();
+        let mut command = Command::new("bash");
+        command.args(["-c", script]);
+        let (status, exceeded) =
+            run(&mut command, &limits, files, &|| false, screen.clone()).expect("bash runs");
+        let text = String::from_utf8(screen.0.lock().expect("a screen").clone()).expect("text");
+        (text, status.success(), exceeded)
+    }
+
+    #[test]
+    fn a_run_ends_at_its_limit() {
+        let none = Limits {
+            output_limit: 100,
+            ..Limits::default()
+        };
+        let dir = tempfile::tempdir().expect("a directory");
+        let here = dir.path();
+        let (text, done, exceeded) = shell("echo out; echo err >&2", none, here);
+        assert!(text.contains("out\n") && text.contains("err\n"), "{text}");
+        assert_eq!((done, exceeded), (true, None));
+
+        // Background processes don't keep the run from finishing.
+        let (text, done, exceeded) = shell("sleep 5 & echo $!", none, here);
+        shell(&format!("kill {text}"), none, here);
+        assert_eq!((done, exceeded), (true, None));
+
+        let limits = Limits {
+            time_limit: 1,
+            ..none
+        };
+        let (_, done, exceeded) = shell("exec sleep 100", limits, here);
+        assert_eq!((done, exceeded), (false, Some(Exceeded::Time(1))));
+
+        let limits = Limits {
+            output_limit: 1,
+            ..none
+        };
+        let (text, done, exceeded) = shell("exec yes", limits, here);
+        assert!(text.len() < 2 << 20, "{} bytes were kept", text.len());
+        assert_eq!((done, exceeded), (false, Some(Exceeded::Output(1))));
+
+        let limits = Limits {
+            memory_limit: 200,
+            ..none
+        };
+        // A name that isn't UTF-8 doesn't hide a process.
+        let hungry =
+            "printf '\\377' >/proc/$$/comm; a=$(head -c 250M /dev/zero | tr '\\0' x); sleep 100";
+        let (_, done, exceeded) = shell(hungry, limits, here);
+        assert_eq!((done, exceeded), (false, Some(Exceeded::Memory(200))));
+
+        let limits = Limits {
+            disk_limit: 1,
+            ..none
+        };
+        let fill = format!(
+            "head -c 2M /dev/zero >{}; exec sleep 100",
+            here.join("f").display()
+        );
+        let (_, done, exceeded) = shell(&fill, limits, here);
+        assert_eq!((done, exceeded), (false, Some(Exceeded::Disk(1))));
+
+        let stopped = run(
+            Command::new("sleep").arg("100"),
+            &none,
+            here,
+            &|| true,
+            io::sink(),
+        );
+        assert_eq!(stopped.expect("sleep runs").1, Some(Exceeded::Stopped));
+
+        // Scripts that exit before the first poll.
+        let quick = format!("head -c 2M /dev/zero >{}", here.join("g").display());
+        let (_, _, exceeded) = shell(&quick, limits, here);
+        assert_eq!(exceeded, Some(Exceeded::Disk(1)));
+        let limits = Limits {
+            output_limit: 1,
+            ..none
+        };
+        let (_, _, exceeded) = shell("exec head -c 3M /dev/zero", limits, here);
+        assert_eq!(exceeded, Some(Exceeded::Output(1)));
+    }
+
+    #[test]
+    fn a_tree_too_deep_to_measure_exceeds_the_disk_limit() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let deep = format!("{}/", "d".repeat(200)).repeat(25);
+        let script = format!("mkdir -p {}/{deep}", dir.path().display());
+        let limits = Limits {
+            disk_limit: 100,
+            ..Limits::default()
+        };
+        assert_eq!(
+            shell(&script, limits, dir.path()).2,
+            Some(Exceeded::Disk(100))
+        );
+    }
+}

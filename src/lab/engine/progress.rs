@@ -1,0 +1,256 @@
+//! Every attempt at a lab or an exam, and the best result. They are stored separately, so they outlive sessions.
+//!
+//! ```text
+//! <home>/progress/
+//!   lock               held while writing
+//!   labs/<name>.json   a `History`
+//!   exams/<name>.json
+//! ```
+//!
+//! A lab or a pack that isn't built in has a hash of its path after its name, so that its results
+//! never count for another of the same name.
+
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+};
+
+use serde::{Deserialize, Serialize};
+
+use lab_format::{Name, keep, standard};
+
+/// The best result of a lab or an exam.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Best {
+    /// The maximum score; 100 for an exam.
+    pub points: u32,
+    /// Hundredths of a point that were earned in the best run.
+    pub earned_hundredths: u32,
+    /// Whether any run solved every task (with or without hints), or passed the exam.
+    pub solved: bool,
+    /// When the best run was graded: RFC 3339, UTC.
+    pub at: String,
+}
+
+impl Best {
+    /// Merges two results: the higher percentage, solved if either was.
+    fn with(self, other: Self) -> Self {
+        let solved = self.solved || other.solved;
+        // The lab's total may have changed between runs.
+        let share = |one: &Self, all: &Self| {
+            u64::from(one.earned_hundredths) * u64::from(all.points.max(1))
+        };
+        let best = match share(&other, &self) > share(&self, &other) {
+            true => other,
+            false => self,
+        };
+        Self { solved, ..best }
+    }
+}
+
+/// One run of a lab or an exam, as of its latest grade.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Attempt {
+    /// RFC 3339, UTC. It identifies the run, also after a break.
+    pub started_at: String,
+    pub seed: u64,
+    /// For a lab, excluding breaks.
+    pub worked_seconds: u64,
+    #[serde(flatten)]
+    pub result: Best,
+}
+
+/// All results of a lab or an exam.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct History {
+    /// The best of all grades, including those in the middle of a run.
+    #[serde(flatten)]
+    pub best: Best,
+    /// Oldest first.
+    #[serde(default)]
+    pub attempts: Vec<Attempt>,
+}
+
+/// Whether a result belongs to a lab or an exam.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Kind {
+    Lab,
+    Exam,
+}
+
+fn shelf(home: &Path, kind: Kind) -> PathBuf {
+    let name = match kind {
+        Kind::Lab => "labs",
+        Kind::Exam => "exams",
+    };
+    home.join("progress").join(name)
+}
+
+/// The file for the lab directory or pack file `source`; `None` if its name is invalid.
+fn file(home: &Path, kind: Kind, source: &Path) -> Option<PathBuf> {
+    let name = Name::from_file_stem(source).ok()?;
+    let name = match standard::holds(source) {
+        true => format!("{name}.json"),
+        false => {
+            let source = fs::canonicalize(source).unwrap_or_else(|_| source.to_owned());
+            let hash = standard::sha256(source.as_os_str().as_encoded_bytes());
+            format!("{name}.{hash:.12}.json")
+        }
+    };
+    Some(shelf(home, kind).join(name))
+}
+
+fn read(path: &Path) -> Option<History> {
+    let bytes = keep::read(path, keep::MAX_STATE_BYTES).ok()?;
+    let history: History = serde_json::from_slice(&bytes).ok()?;
+    let best = &history.best;
+    (u64::from(best.earned_hundredths) <= u64::from(best.points) * 100).then_some(history)
+}
+
+/// Adds an attempt, or updates it if it was graded before. Safe to call from several processes.
+///
+/// # Errors
+/// The file can't be written. The stored result is unchanged.
+pub fn keep(home: &Path, kind: Kind, source: &Path, attempt: Attempt) -> io::Result<()> {
+    let path = file(home, kind, source).ok_or(io::ErrorKind::InvalidFilename)?;
+    fs::create_dir_all(shelf(home, kind))?;
+    let lock = keep::options()
+        .create(true)
+        .truncate(false)
+        .write(true)
+        .open(home.join("progress/lock"))?;
+    // The lock is released when the file is closed, even after a crash.
+    lock.lock()?;
+    let mut history = read(&path).unwrap_or_else(|| History {
+        best: attempt.result.clone(),
+        attempts: Vec::new(),
+    });
+    history.best = history.best.with(attempt.result.clone());
+    history
+        .attempts
+        .retain(|other| other.started_at != attempt.started_at);
+    history.attempts.push(attempt);
+    keep::replace_for_good(&path, &serde_json::to_vec_pretty(&history)?)
+}
+
+/// The results of the lab directory or pack file `source`; `None` if it was never graded.
+pub fn history(home: &Path, kind: Kind, source: &Path) -> Option<History> {
+    read(&file(home, kind, source)?)
+}
+
+/// The best result in [`history`].
+pub fn best(home: &Path, kind: Kind, source: &Path) -> Option<Best> {
+    Some(history(home, kind, source)?.best)
+}
+
+/// The files of results that can't be read, which the next result will replace.
+pub fn damaged(home: &Path) -> Vec<PathBuf> {
+    let dirs = [Kind::Lab, Kind::Exam].map(|kind| fs::read_dir(shelf(home, kind)));
+    let paths = dirs.into_iter().flatten().flatten().flatten();
+    let is_result = |path: &PathBuf| path.extension().is_some_and(|ending| ending == "json");
+    paths
+        .map(|entry| entry.path())
+        .filter(|path| is_result(path) && read(path).is_none())
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn source() -> &'static Path {
+        Path::new("/labs/a")
+    }
+
+    fn result(earned_hundredths: u32, points: u32, solved: bool) -> Attempt {
+        let at = format!("{earned_hundredths} of {points}");
+        Attempt {
+            started_at: at.clone(),
+            seed: 1,
+            worked_seconds: 60,
+            result: Best {
+                points,
+                earned_hundredths,
+                solved,
+                at,
+            },
+        }
+    }
+
+    #[test]
+    fn every_run_is_kept_with_its_latest_grade() {
+        let home = tempfile::tempdir().unwrap();
+        for (run, earned) in [("first", 900), ("first", 200), ("second", 100)] {
+            let attempt = Attempt {
+                started_at: run.into(),
+                ..result(earned, 10, false)
+            };
+            keep(home.path(), Kind::Lab, source(), attempt).unwrap();
+        }
+        let history = history(home.path(), Kind::Lab, source()).unwrap();
+        let attempts = history.attempts.iter();
+        let earned: Vec<_> = attempts.map(|one| one.result.earned_hundredths).collect();
+        assert_eq!(
+            (earned, history.best.earned_hundredths),
+            (vec![200, 100], 900)
+        );
+    }
+
+    #[test]
+    fn the_best_stays() {
+        for (results, earned, points, solved) in [
+            (vec![(300, 10, false), (100, 10, false)], 300, 10, false),
+            (vec![(300, 10, false), (1000, 10, true)], 1000, 10, true),
+            // Solved with dear hints, and nearly solved without.
+            (vec![(500, 10, true), (800, 10, false)], 800, 10, true),
+            // The lab has more points by now.
+            (vec![(500, 5, true), (600, 10, false)], 500, 5, true),
+            (vec![(0, 0, false), (100, 10, false)], 100, 10, false),
+        ] {
+            let home = tempfile::tempdir().unwrap();
+            for (earned, points, solved) in results {
+                let result = result(earned, points, solved);
+                keep(home.path(), Kind::Lab, source(), result).unwrap();
+            }
+            let best = best(home.path(), Kind::Lab, source()).unwrap();
+            let found = (best.earned_hundredths, best.points, best.solved);
+            assert_eq!(found, (earned, points, solved));
+            assert_eq!(super::best(home.path(), Kind::Exam, source()), None);
+            let namesake = Path::new("/other/a");
+            assert_eq!(super::best(home.path(), Kind::Lab, namesake), None);
+        }
+    }
+
+    #[test]
+    fn many_may_write_while_others_read() {
+        let home = tempfile::tempdir().unwrap();
+        keep(home.path(), Kind::Lab, source(), result(0, 10, false)).unwrap();
+        std::thread::scope(|scope| {
+            for writer in 0..4 {
+                let home = home.path();
+                scope.spawn(move || {
+                    for step in 0..10 {
+                        let earned = step * 100 + writer;
+                        keep(home, Kind::Lab, source(), result(earned, 10, false)).unwrap();
+                        assert!(
+                            best(home, Kind::Lab, source()).unwrap().earned_hundredths >= earned
+                        );
+                    }
+                });
+            }
+        });
+        let last = best(home.path(), Kind::Lab, source()).unwrap();
+        assert_eq!(last.earned_hundredths, 903);
+    }
+
+    #[test]
+    fn a_damaged_file_is_no_result_and_is_replaced() {
+        let home = tempfile::tempdir().unwrap();
+        keep(home.path(), Kind::Exam, source(), result(7000, 100, true)).unwrap();
+        fs::write(file(home.path(), Kind::Exam, source()).unwrap(), "{").unwrap();
+        assert_eq!(best(home.path(), Kind::Exam, source()), None);
+        assert_eq!(damaged(home.path()).len(), 1);
+        keep(home.path(), Kind::Exam, source(), result(100, 100, false)).unwrap();
+        assert!(damaged(home.path()).is_empty());
+    }
+}

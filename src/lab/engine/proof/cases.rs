@@ -1,0 +1,176 @@
+//! The cases that prove a lab: scripts, and the grades that they must get.
+
+use std::collections::BTreeMap;
+
+use lab_format::{Lab, model::Script};
+
+use super::read_only;
+use crate::script;
+
+/// A test case: a script and the grade it must get.
+#[derive(Debug, Clone)]
+pub struct Scenario {
+    pub name: String,
+    pub script: String,
+    pub promise: Promise,
+    /// Text that the report must contain; empty matches any report.
+    pub says: String,
+    /// Variables with fixed instead of random values.
+    pub given: BTreeMap<String, String>,
+}
+
+/// The expected result of a scenario.
+#[derive(Debug, Clone)]
+pub enum Promise {
+    /// These tasks are lost, all others are solved.
+    Loses(Vec<String>),
+    /// At least one task is unsolved.
+    LosesSomething,
+}
+
+/// A command that `--incomplete` doesn't leave out, and why.
+pub struct Optional {
+    pub lab: String,
+    pub scenario: String,
+    pub why: String,
+}
+
+/// One scenario per command of each solution, with that command left out. Optional commands are
+/// added to `aside` instead.
+pub fn incomplete(lab: &Lab, aside: &mut Vec<Optional>) -> Vec<Scenario> {
+    let mut scenarios = Vec::new();
+    for solution in &lab.solutions {
+        let steps = script::steps(&solution.text);
+        let commands: Vec<(&String, Option<String>)> = steps
+            .iter()
+            .flat_map(|step| {
+                let reason = |command: &str| {
+                    let mechanical = read_only::leaves_all_as_it_is(command).map(str::to_owned);
+                    step.optional().or(mechanical)
+                };
+                step.commands.iter().map(move |one| (one, reason(one)))
+            })
+            .collect();
+        for (left_out, (command, optional)) in commands.iter().enumerate() {
+            let shown = first_line(command);
+            // Repeats are matched by name, so names must be unique.
+            let alike = commands[..left_out]
+                .iter()
+                .filter(|(earlier, _)| first_line(earlier) == shown)
+                .count();
+            let nth = match alike {
+                0 => String::new(),
+                _ => format!(" ({})", alike + 1),
+            };
+            let file = named(solution);
+            let name = format!("{file}{LEFT_OUT}{shown}{nth}");
+            if let Some(why) = optional {
+                aside.push(Optional {
+                    lab: lab.id.to_string(),
+                    scenario: name,
+                    why: why.clone(),
+                });
+                continue;
+            }
+            let kept: Vec<&str> = commands
+                .iter()
+                .enumerate()
+                .filter(|(at, _)| *at != left_out)
+                .map(|(_, (command, _))| command.as_str())
+                .collect();
+            scenarios.push(Scenario {
+                name,
+                script: kept.join("\n") + "\n",
+                promise: Promise::LosesSomething,
+                says: String::new(),
+                given: solution.given.clone(),
+            });
+        }
+    }
+    scenarios
+}
+
+/// A command's first line, joined with its backslash continuations.
+fn first_line(command: &str) -> String {
+    let mut shown = String::new();
+    for line in command.lines() {
+        let line = line.trim();
+        match line.strip_suffix('\\') {
+            Some(begun) => {
+                shown += begun.trim_end();
+                shown += " ";
+            }
+            None => return shown + line,
+        }
+    }
+    shown
+}
+
+/// The name of the scenario with an empty script.
+pub const UNTOUCHED: &str = "untouched";
+
+/// Separates the solution from the omitted command in a scenario's name.
+pub const LEFT_OUT: &str = " without: ";
+
+/// The untouched case, then the solutions, then the wrong turns.
+pub fn scenarios(lab: &Lab) -> Vec<Scenario> {
+    let all: Vec<String> = lab.tasks.iter().map(|task| task.id.clone()).collect();
+    let mut scenarios = vec![Scenario {
+        name: UNTOUCHED.into(),
+        script: String::new(),
+        promise: Promise::Loses(all),
+        says: String::new(),
+        given: BTreeMap::new(),
+    }];
+    scenarios.extend(lab.solutions.iter().map(|solution| Scenario {
+        name: named(solution),
+        script: solution.text.clone(),
+        promise: Promise::Loses(Vec::new()),
+        says: String::new(),
+        given: solution.given.clone(),
+    }));
+    scenarios.extend(lab.wrong.iter().map(|wrong| Scenario {
+        name: named(&wrong.script),
+        script: wrong.script.text.clone(),
+        promise: Promise::Loses(wrong.loses.clone()),
+        says: wrong.says.clone(),
+        given: wrong.script.given.clone(),
+    }));
+    scenarios
+}
+
+/// A scenario's name: the script, its changes, and its fixed variables.
+fn named(script: &Script) -> String {
+    let mut name = script.file.clone();
+    if script.changed {
+        name += &format!(" but {}", script.title);
+    }
+    let values = script.given.iter();
+    let values: Vec<String> = values
+        .map(|(name, value)| format!("{name}={value}"))
+        .collect();
+    if !values.is_empty() {
+        name += &format!(" with {}", values.join(", "));
+    }
+    name
+}
+
+#[cfg(test)]
+mod tests {
+    use super::first_line;
+
+    #[test]
+    fn a_continued_command_is_named_whole() {
+        for (command, shown) in [
+            ("kubectl get pods", "kubectl get pods"),
+            (
+                "etcdctl --a=b \\\n  --c=d \\\n  get x",
+                "etcdctl --a=b --c=d get x",
+            ),
+            ("cat >file <<END\ntext\nEND", "cat >file <<END"),
+            ("", ""),
+        ] {
+            assert_eq!(first_line(command), shown);
+        }
+    }
+}

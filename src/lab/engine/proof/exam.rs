@@ -1,0 +1,109 @@
+//! `verify` for exam packs: an untouched exam must score 0, and a solved one 100 %.
+
+use std::{ffi::OsString, path::Path};
+
+use grade::{Paper, Provenance, verdict::points};
+use lab_format::Lab;
+
+use super::result::{Proof, seconds, verdicts};
+use crate::{
+    Error,
+    isolated_run::{self, Ran},
+    session::Engine,
+};
+
+/// A pack and its labs, in its order.
+pub(super) struct Exam {
+    pack: lab_format::Pack,
+    labs: Vec<Lab>,
+}
+
+/// Loads a pack and all its labs.
+///
+/// # Errors
+/// One of them is unreadable or invalid.
+pub(super) fn exam(file: &Path, seed: u64) -> Result<Exam, Error> {
+    let pack = grade::load_pack(file)?;
+    let mut labs = Vec::new();
+    for item in &pack.items {
+        labs.push(grade::load(&item.dir, seed)?);
+    }
+    Ok(Exam { pack, labs })
+}
+
+/// Takes the exam twice: untouched and solved.
+pub(super) fn prove(exam: &Exam, seed: u64, engine: &Engine) -> [Proof; 2] {
+    let untouched = "next\n".repeat(exam.labs.len());
+    let mut solved = String::new();
+    let mut values = Vec::new();
+    for lab in &exam.labs {
+        // Prefer a solution that works for any values.
+        let any = lab.solutions.iter().find(|one| one.given.is_empty());
+        if let Some(solution) = any.or(lab.solutions.first()) {
+            solved += &solution.text;
+            for (name, value) in &solution.given {
+                values.push(format!("{}.{name}={value}", lab.id));
+            }
+        }
+        solved += "\nnext\n";
+    }
+    [
+        one(exam, "untouched", seed, &untouched, &[], engine, 0),
+        one(exam, "solved", seed, &solved, &values, engine, 100),
+    ]
+}
+
+fn one(
+    exam: &Exam,
+    scenario: &str,
+    seed: u64,
+    script: &str,
+    values: &[String],
+    engine: &Engine,
+    percent: u32,
+) -> Proof {
+    let provenance = Provenance::new(&exam.pack.file, &exam.pack.sha256);
+    let mut proof = Proof::open(&exam.pack.id, provenance, scenario, 1, seed);
+    let mut args: Vec<OsString> = vec!["exam".into(), exam.pack.file.clone().into()];
+    for value in values {
+        args.extend(["--set".into(), value.into()]);
+    }
+    let ran: Result<Ran<Paper>, Error> =
+        isolated_run::run_program(&args, seed, script.as_bytes(), engine);
+    match ran {
+        Ok(ran) => {
+            proof.seconds = seconds(ran.took);
+            proof.score = format!("{} of 100", points(ran.grade.earned_hundredths));
+            let reports = ran.grade.items.iter();
+            let reports = reports.filter_map(|item| item.report.as_ref());
+            proof.verdicts = reports.map(verdicts).collect();
+            proof.why = objection(&ran.grade, percent);
+            proof.holds = proof.why.is_empty();
+            proof.transcript = ran.transcript;
+        }
+        Err(error) => proof.why = error.to_string(),
+    }
+    proof
+}
+
+/// Why the grade is not `percent`; empty if it is.
+fn objection(paper: &Paper, percent: u32) -> String {
+    for item in &paper.items {
+        match &item.report {
+            None => return format!("the lab `{}` was not started", item.lab),
+            Some(report) if report.unknown() => {
+                return format!("part of `{}` could not be checked", item.lab);
+            }
+            Some(_) => {}
+        }
+        if item.earned_hundredths != item.weight * percent {
+            return format!(
+                "`{}` earned {} of {} %, but should earn {percent} % of its weight",
+                item.lab,
+                points(item.earned_hundredths),
+                item.weight
+            );
+        }
+    }
+    String::new()
+}

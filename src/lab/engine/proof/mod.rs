@@ -1,0 +1,276 @@
+//! Proves that labs and exam packs grade correctly.
+
+mod cases;
+mod exam;
+mod read_only;
+mod result;
+
+use std::{cmp::Reverse, collections::VecDeque, path::PathBuf, sync::Mutex};
+
+pub use cases::{LEFT_OUT, Optional};
+use cases::{Promise, Scenario, UNTOUCHED};
+use grade::{Provenance, Report, TaskReport, verdict::points};
+use lab_format::Lab;
+pub use result::Proof;
+use result::{seconds, verdicts};
+
+use crate::{
+    Error,
+    host::{Home, Needs},
+    isolated_run,
+    limits::Limits,
+    session::Engine,
+    tools,
+};
+
+/// The time limit of a run, in seconds.
+const TIME_LIMIT: u64 = 600;
+
+/// A shorter limit for incomplete solutions, which may wait forever.
+const INCOMPLETE_TIME_LIMIT: u64 = 180;
+
+const OUTPUT_LIMIT_MIB: u64 = 16;
+
+/// What to prove, and how.
+#[derive(Debug, Default)]
+pub struct ProofRequest {
+    /// The labs' directories.
+    pub labs: Vec<PathBuf>,
+    /// The packs' files.
+    pub packs: Vec<PathBuf>,
+    pub coverage: Coverage,
+    /// Only the cases of labs with this text in their name; empty for all.
+    pub only: String,
+    /// How often to run each case, with consecutive seeds. 0 counts as 1.
+    pub repeat: u32,
+    pub seed: u64,
+    /// The most cases to run at once. Fewer run if memory or disk space is short.
+    pub jobs: usize,
+    pub overrides: Engine,
+}
+
+/// Which cases of each lab run.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Coverage {
+    /// The untouched lab and its first solution.
+    Quick,
+    /// The untouched lab, all solutions and all wrong turns.
+    #[default]
+    All,
+    /// Those, and each solution without each of its commands.
+    WithIncomplete,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub enum ProofEvent<'a> {
+    Planned {
+        cases: usize,
+        jobs: usize,
+    },
+    Finished(&'a Proof),
+    /// A case that had passed fails after all, because its repeats disagree.
+    RepeatDiffers(&'a Proof),
+}
+
+type OnProofEvent<'a> = &'a (dyn Fn(ProofEvent<'_>) + Sync);
+
+/// The outcome of a [`ProofRequest`].
+pub struct Proofs {
+    /// Sorted by lab.
+    pub results: Vec<Proof>,
+    /// The commands that [`Coverage::WithIncomplete`] didn't leave out.
+    pub optional: Vec<Optional>,
+}
+
+/// A case, with its lab and the number of its repeat.
+type Work = VecDeque<(Lab, Scenario, u32)>;
+
+/// Runs the cases, each in its own cluster.
+///
+/// # Errors
+/// A file is invalid, or this machine can't run the cases. A case that fails is a result.
+pub fn run(request: &ProofRequest, on_event: OnProofEvent<'_>) -> Result<Proofs, Error> {
+    sandbox::preflight()?;
+    let home = Home::of_runs();
+    home.fits()?;
+    let exams = request
+        .packs
+        .iter()
+        .map(|pack| exam::exam(pack, request.seed));
+    let exams = exams.collect::<Result<Vec<_>, _>>()?;
+    let (work, optional) = plan(request)?;
+    let missing = tools::missed_by(work.iter().map(|(_, scenario, _)| scenario.script.as_str()));
+    if !missing.programs.is_empty() {
+        let what = "a script in these labs".to_owned();
+        return Err(Error::NoTools { what, missing });
+    }
+    let with_users = work.iter().find(|(lab, ..)| lab.cluster.users);
+    if let Some((lab, ..)) = with_users.filter(|_| !sandbox::maps_users()) {
+        return Err(Error::NoUsers(format!("the lab {}", lab.id)));
+    }
+    let needs = work.iter().map(|(lab, ..)| Needs::of(lab.cluster));
+    let jobs = home.side_by_side(needs, request.jobs)?;
+    let cases = work.len() + 2 * exams.len();
+    on_event(ProofEvent::Planned { cases, jobs });
+    let mut results = run_all(work, jobs, &request.overrides, on_event);
+    for exam in &exams {
+        for proof in exam::prove(exam, request.seed, &request.overrides) {
+            on_event(ProofEvent::Finished(&proof));
+            results.push(proof);
+        }
+    }
+    compare_repeats(&mut results, on_event);
+    results.sort_by(|a, b| (&a.lab, a.repeat).cmp(&(&b.lab, b.repeat)));
+    Ok(Proofs { results, optional })
+}
+
+fn plan(request: &ProofRequest) -> Result<(Work, Vec<Optional>), Error> {
+    let (mut work, mut optional) = (Work::new(), Vec::new());
+    for dir in &request.labs {
+        for repeat in 1..=request.repeat.max(1) {
+            // Each repeat gets different values, which must not affect the verdicts.
+            let lab = grade::load(dir, request.seed.wrapping_add(u64::from(repeat - 1)))?;
+            let mut scenarios = cases::scenarios(&lab);
+            match request.coverage {
+                Coverage::Quick => scenarios.truncate(1 + lab.solutions.len().min(1)),
+                Coverage::WithIncomplete if repeat == 1 => {
+                    scenarios.extend(cases::incomplete(&lab, &mut optional));
+                }
+                Coverage::All | Coverage::WithIncomplete => {}
+            }
+            work.extend(scenarios.into_iter().map(|one| (lab.clone(), one, repeat)));
+        }
+    }
+    work.retain(|(_, scenario, _)| scenario.name.contains(&request.only));
+    optional.retain(|one| one.scenario.contains(&request.only));
+    // Start the slowest labs first, so that they don't hold up the end.
+    work.make_contiguous()
+        .sort_by_key(|(lab, ..)| Reverse((lab.cluster.node_names().len(), lab.minutes)));
+    Ok((work, optional))
+}
+
+fn run_all(work: Work, jobs: usize, overrides: &Engine, on_event: OnProofEvent<'_>) -> Vec<Proof> {
+    let work = Mutex::new(work);
+    let proofs = Mutex::new(Vec::new());
+    std::thread::scope(|scope| {
+        for _ in 0..jobs {
+            scope.spawn(|| {
+                loop {
+                    let next = work.lock().ok().and_then(|mut work| work.pop_front());
+                    let Some((lab, scenario, repeat)) = next else {
+                        return;
+                    };
+                    let proof = prove(&lab, &scenario, repeat, overrides);
+                    on_event(ProofEvent::Finished(&proof));
+                    if let Ok(mut proofs) = proofs.lock() {
+                        proofs.push(proof);
+                    }
+                }
+            });
+        }
+    });
+    proofs.into_inner().unwrap_or_default()
+}
+
+fn prove(lab: &Lab, scenario: &Scenario, repeat: u32, engine: &Engine) -> Proof {
+    let provenance = Provenance::new(&lab.dir, &lab.sha256);
+    let mut proof = Proof::open(&lab.id, provenance, &scenario.name, repeat, lab.seed);
+    let limits = Limits {
+        time_limit: match scenario.promise {
+            Promise::Loses(_) => TIME_LIMIT,
+            Promise::LosesSomething => INCOMPLETE_TIME_LIMIT,
+        },
+        output_limit: OUTPUT_LIMIT_MIB,
+        ..Limits::default()
+    };
+    let script = scenario.script.as_bytes();
+    match isolated_run::run(&lab.dir, lab.seed, &scenario.given, script, &limits, engine) {
+        Ok(run) => {
+            proof.seconds = seconds(run.took);
+            proof.score = format!(
+                "{} of {}",
+                points(run.report.earned_hundredths),
+                run.report.points
+            );
+            proof.verdicts = verdicts(&run.report);
+            proof.why = objection(scenario, &run.report);
+            proof.holds = proof.why.is_empty();
+            proof.transcript = run.transcript;
+        }
+        Err(error) => proof.why = error.to_string(),
+    }
+    proof
+}
+
+/// How the report differs from the expected result; empty if it matches.
+fn objection(scenario: &Scenario, report: &Report) -> String {
+    let loses = match &scenario.promise {
+        Promise::Loses(_) if !report.remark.is_empty() => return report.remark.clone(),
+        Promise::Loses(tasks) => tasks,
+        Promise::LosesSomething if report.solved() => {
+            return "no check fails when this command is left out".into();
+        }
+        Promise::LosesSomething => return String::new(),
+    };
+    for task in &report.tasks {
+        let must_lose = loses.contains(&task.id);
+        if task.unknown() {
+            return format!("`{}` could not be checked: {}", task.id, words(report));
+        }
+        if must_lose && !task.failed() {
+            return format!("`{}` should fail, but passed", task.id);
+        }
+        if !must_lose && !task.solved() {
+            return format!("`{}` should pass, but failed: {}", task.id, words(report));
+        }
+    }
+    if !scenario.says.is_empty() && !words(report).contains(&scenario.says) {
+        return format!(
+            "the report does not contain {:?}; it says: {}",
+            scenario.says,
+            words(report)
+        );
+    }
+    String::new()
+}
+
+/// The findings of all checks that didn't pass.
+fn words(report: &Report) -> String {
+    let findings: Vec<String> = report.tasks.iter().flat_map(TaskReport::findings).collect();
+    findings.join("; ")
+}
+
+/// One letter per task: `f` if any check failed, else `u` if any is unknown, else `p`.
+fn by_task(verdicts: &str) -> String {
+    let letter = |checks: &str| {
+        *['f', 'u']
+            .iter()
+            .find(|one| checks.contains(**one))
+            .unwrap_or(&'p')
+    };
+    verdicts.split('/').map(letter).collect()
+}
+
+/// Fails repeats of a scenario that differ in any check. Untouched labs are compared by task
+/// instead, because the random fault decides which checks fail.
+fn compare_repeats(proofs: &mut [Proof], on_event: OnProofEvent<'_>) {
+    let verdicts = |proof: &Proof| match proof.scenario.as_str() {
+        UNTOUCHED => by_task(&proof.verdicts),
+        _ => proof.verdicts.clone(),
+    };
+    for at in 0..proofs.len() {
+        let first = proofs
+            .iter()
+            .find(|other| other.lab == proofs[at].lab && other.scenario == proofs[at].scenario)
+            .map(verdicts);
+        let own = verdicts(&proofs[at]);
+        let proof = &mut proofs[at];
+        if let Some(first) = first.filter(|first| *first != own)
+            && proof.holds
+        {
+            proof.holds = false;
+            proof.why = format!("verdicts differ between repeats: {first}, {own}");
+            on_event(ProofEvent::RepeatDiffers(proof));
+        }
+    }
+}

@@ -1,0 +1,69 @@
+//! The result of one case of `verify`, for a lab or an exam pack.
+
+use std::time::Duration;
+
+use grade::{Outcome, Provenance, Report, verdict::CheckReport};
+use serde::Serialize;
+
+#[derive(Debug, Clone, Serialize)]
+pub struct Proof {
+    /// The lab, or the exam pack.
+    pub lab: String,
+    pub provenance: Provenance,
+    pub scenario: String,
+    pub repeat: u32,
+    pub seed: u64,
+    pub holds: bool,
+    /// Why the case failed; empty if it passed.
+    pub why: String,
+    pub score: String,
+    pub seconds: f64,
+    /// One letter per check, with `/` between tasks (`pf/p`), for comparing repeats.
+    pub verdicts: String,
+    #[serde(skip)]
+    pub transcript: String,
+}
+
+impl Proof {
+    /// A result that counts as failed until its case has run.
+    pub(super) fn open(
+        lab: &str,
+        provenance: Provenance,
+        scenario: &str,
+        repeat: u32,
+        seed: u64,
+    ) -> Self {
+        Self {
+            lab: lab.to_owned(),
+            provenance,
+            scenario: scenario.to_owned(),
+            repeat,
+            seed,
+            holds: false,
+            why: String::new(),
+            score: "no".into(),
+            seconds: 0.0,
+            verdicts: String::new(),
+            transcript: String::new(),
+        }
+    }
+}
+
+pub(super) fn seconds(took: Duration) -> f64 {
+    (took.as_secs_f64() * 1000.0).round() / 1000.0
+}
+
+/// One letter per check (passed, failed or unknown), with `/` between tasks.
+pub(super) fn verdicts(report: &Report) -> String {
+    let letter = |check: &CheckReport| match check.outcome {
+        Outcome::Passed { .. } => 'p',
+        Outcome::Failed { .. } => 'f',
+        Outcome::CouldNotLook { .. } => 'u',
+    };
+    let tasks: Vec<String> = report
+        .tasks
+        .iter()
+        .map(|task| task.checks.iter().map(letter).collect())
+        .collect();
+    tasks.join("/")
+}

@@ -1,0 +1,68 @@
+//! What follows when a learner or a script reboots a node, or switches it off.
+
+use sandbox::{Boot, Fabric, NodeState};
+
+use crate::{Error, Event, NodeChange, OnEvent, Stage, bootstrap::await_answer};
+
+/// The current runs of all nodes that are up.
+pub fn boots(fabric: &Fabric) -> Result<Vec<Boot>, Error> {
+    let mut boots = Vec::new();
+    for node in fabric.nodes() {
+        boots.extend(fabric.boot(&node)?);
+    }
+    Ok(boots)
+}
+
+/// Call when a shell on `node` has ended, with the [`boots`] from before it started. If a shutdown
+/// ended it, reports that, waits, and returns the node's new state.
+pub fn follow(
+    fabric: &Fabric,
+    boots: &[Boot],
+    node: &str,
+    on_event: OnEvent<'_>,
+) -> Option<NodeState> {
+    let boot = boots.iter().find(|boot| boot.node == node)?;
+    if !boot.is_over() || !fabric.is_running() {
+        return None;
+    }
+    on_event(Event::Node(node.into(), NodeChange::ShuttingDown));
+    // This fails if the whole lab is being stopped.
+    let state = fabric.await_shutdown(boot).ok()?;
+    let change = match state {
+        NodeState::Up => NodeChange::Rebooting,
+        NodeState::Down => NodeChange::SwitchedOff,
+    };
+    on_event(Event::Node(node.into(), change));
+    Some(state)
+}
+
+/// Like [`follow`], for the lab's main shell, whose node must not stay off. Returns whether to open
+/// a new shell.
+pub fn reopens(stage: &Stage, boots: &[Boot], on_event: OnEvent<'_>) -> Result<bool, Error> {
+    let node = stage.lab.home_node();
+    match follow(&stage.fabric, boots, node, on_event) {
+        None => return Ok(false),
+        Some(NodeState::Up) => {}
+        Some(NodeState::Down) => {
+            on_event(Event::Node(node.into(), NodeChange::SwitchingOn));
+            stage.fabric.reboot(node)?;
+        }
+    }
+    settle(stage, boots, on_event)?;
+    on_event(Event::Node(node.into(), NodeChange::Up));
+    Ok(true)
+}
+
+/// Waits for the nodes that have begun to shut down since `boots`, so that none is graded halfway
+/// through a reboot.
+pub fn settle(stage: &Stage, boots: &[Boot], on_event: OnEvent<'_>) -> Result<(), Error> {
+    let control_planes = stage.lab.cluster.control_plane_names();
+    for boot in boots.iter().filter(|boot| boot.is_over()) {
+        // If the whole lab has stopped, the grader says so.
+        let state = stage.fabric.await_shutdown(boot).ok();
+        if state == Some(NodeState::Up) && control_planes.contains(&boot.node) {
+            await_answer(&stage.fabric, &boot.node, on_event)?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,383 @@
+//! A session is a started lab: its directory, saved state and lock.
+//!
+//! ```text
+//! <home>/sessions/<name>/
+//!   .kubedrill-session   marks the directory as created by kubedrill
+//!   session.json   a `Record`
+//!   lock           held by the kubedrill that runs the lab
+//!   fabric/        the nodes' trees; owned by the sandbox
+//!   lab/           bound into every node: the socket behind `check`, `task`, `hint`
+//!   grader/        certificates and facts that no node sees
+//! ```
+//!
+//! An exam is a session in `<home>/exams/sessions`, and has those of its labs in `sessions`.
+
+mod ownership;
+
+use std::{
+    collections::BTreeMap,
+    env,
+    fs::{self, TryLockError},
+    io,
+    os::unix::fs::PermissionsExt,
+    path::{Path, PathBuf},
+};
+
+use serde::{Deserialize, Serialize};
+
+use lab_format::{Name, keep};
+
+const LOCK: &str = "lock";
+const SESSIONS: &str = "sessions";
+
+/// Programs from the host that replace the built-in ones.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Engine {
+    /// Maps a name such as `etcd` or `kubectl` to a path on the host.
+    pub binaries: BTreeMap<String, PathBuf>,
+}
+
+/// The saved state of a session.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Record {
+    /// The lab's directory.
+    pub lab_dir: PathBuf,
+    pub lab: Name,
+    /// The hash of the lab that set this run up.
+    pub lab_sha256: String,
+    pub title: String,
+    pub seed: u64,
+    /// The variables that were set explicitly instead of drawn.
+    #[serde(default)]
+    pub given: BTreeMap<String, String>,
+    /// RFC 3339, UTC.
+    pub started_at: String,
+    pub engine: Engine,
+    /// Whether the setup finished. If not, the session starts over.
+    pub ready: bool,
+    /// The included tasks. An exam may include only some of a lab's tasks.
+    #[serde(default)]
+    pub tasks: Vec<String>,
+    /// How many hints of each task were taken.
+    pub hints: BTreeMap<String, usize>,
+    /// The latest grade, if any.
+    #[serde(default)]
+    pub grade: Option<Grade>,
+    /// Time spent in the lab, excluding breaks.
+    #[serde(default)]
+    pub worked_seconds: u64,
+    /// The tasks solved at the latest grading, each with `worked_seconds` when it first passed.
+    #[serde(default)]
+    pub solved_after: BTreeMap<String, u64>,
+}
+
+/// The saved summary of a grade.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Grade {
+    pub points: u32,
+    pub earned_hundredths: u32,
+    /// Whether every task was solved, hints or not.
+    pub solved: bool,
+}
+
+/// Why a session can't be used.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    #[error("could not {what} {}: {source}", path.display())]
+    Io {
+        what: &'static str,
+        path: PathBuf,
+        source: io::Error,
+    },
+    #[error(
+        "could not create {}: {source}; labs need a writable directory, so \
+         set KUBEDRILL_HOME to one", path.display()
+    )]
+    NotMade { path: PathBuf, source: io::Error },
+    #[error(
+        "labs are kept in {}, which this user can't read: set KUBEDRILL_HOME to another directory",
+        home.display()
+    )]
+    Closed { home: PathBuf },
+    #[error("{} is damaged: {source}; `kubedrill stop` removes the session", path.display())]
+    Damaged {
+        path: PathBuf,
+        source: serde_json::Error,
+    },
+    #[error("the lab `{0}` has not been started")]
+    Missing(Name),
+    #[error(
+        "the lab `{0}` is already running; `kubedrill shell --lab {0}` opens a shell in it, \
+         `kubedrill check {0}` grades it, `kubedrill stop {0}` removes it"
+    )]
+    Busy(Name),
+    #[error(
+        "{} was not created by kubedrill, or a link leads there from outside its home, so it is \
+         left alone: move it away, or set KUBEDRILL_HOME to another directory", .0.display()
+    )]
+    Foreign(PathBuf),
+    #[error(transparent)]
+    Sandbox(#[from] sandbox::Error),
+    #[error("neither KUBEDRILL_HOME nor HOME is set; set one of them")]
+    NoHome,
+    #[error("could not resolve KUBEDRILL_HOME: {0}")]
+    Home(io::Error),
+    #[error("could not draw a random seed: {0}")]
+    Random(String),
+}
+
+fn not_made(path: &Path) -> impl FnOnce(io::Error) -> Error {
+    let path = path.to_owned();
+    move |source| Error::NotMade { path, source }
+}
+
+fn io_error(what: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Error {
+    let path = path.to_owned();
+    move |source| Error::Io { what, path, source }
+}
+
+/// A session's directory.
+#[derive(Debug, Clone)]
+pub struct Session {
+    pub name: Name,
+    dir: PathBuf,
+    /// kubedrill's home directory, which contains `dir`.
+    home: PathBuf,
+}
+
+/// Held by the process that runs the session, and released when it exits.
+#[derive(Debug)]
+pub struct Lock(#[allow(dead_code)] fs::File);
+
+/// Where sessions live: `$KUBEDRILL_HOME`; for root `/var/lib/kubedrill`, because the
+/// lab's users can't enter root's home; `$XDG_STATE_HOME/kubedrill`, or
+/// `~/.local/state/kubedrill`.
+///
+/// # Errors
+/// None of the variables is set.
+pub fn home(is_root: bool) -> Result<PathBuf, Error> {
+    let var = |name| {
+        env::var_os(name)
+            .filter(|value| !value.is_empty())
+            .map(PathBuf::from)
+    };
+    if let Some(home) = var("KUBEDRILL_HOME") {
+        // The nodes' programs run in other working directories.
+        return std::path::absolute(home).map_err(Error::Home);
+    }
+    if is_root {
+        return Ok("/var/lib/kubedrill".into());
+    }
+    var("XDG_STATE_HOME")
+        .or_else(|| var("HOME").map(|home| home.join(".local/state")))
+        .map(|state| state.join("kubedrill"))
+        .ok_or(Error::NoHome)
+}
+
+impl Session {
+    /// The session of the lab `name` below `home`, whether it exists or not.
+    pub fn at(home: &Path, name: &Name) -> Self {
+        Self::below(home, home, name)
+    }
+
+    /// Like [`Self::at`], for the exam `name`.
+    pub fn for_exam(home: &Path, name: &Name) -> Self {
+        Self::below(home, &home.join("exams"), name)
+    }
+
+    /// The session of the lab `name` in this exam.
+    pub fn lab(&self, name: &Name) -> Self {
+        Self::below(&self.home, &self.dir, name)
+    }
+
+    fn below(home: &Path, parent: &Path, name: &Name) -> Self {
+        Self {
+            name: name.clone(),
+            dir: parent.join(SESSIONS).join(name),
+            home: home.to_owned(),
+        }
+    }
+
+    /// The sessions of all labs below `home` that aren't part of an exam, by name.
+    ///
+    /// # Errors
+    /// The directory exists but can't be read.
+    pub fn all(home: &Path) -> Result<Vec<Self>, Error> {
+        Self::all_below(home, home)
+    }
+
+    /// Like [`Self::all`], for exams.
+    ///
+    /// # Errors
+    /// As for [`Self::all`].
+    pub fn all_exams(home: &Path) -> Result<Vec<Self>, Error> {
+        Self::all_below(home, &home.join("exams"))
+    }
+
+    /// The sessions of this exam's labs.
+    ///
+    /// # Errors
+    /// As for [`Self::all`].
+    pub fn labs(&self) -> Result<Vec<Self>, Error> {
+        Self::all_below(&self.home, &self.dir)
+    }
+
+    fn all_below(home: &Path, parent: &Path) -> Result<Vec<Self>, Error> {
+        let dir = parent.join(SESSIONS);
+        let entries = match fs::read_dir(&dir) {
+            Ok(entries) => entries,
+            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
+                let home = home.to_owned();
+                return Err(Error::Closed { home });
+            }
+            Err(_) if !dir.is_dir() => return Ok(Vec::new()),
+            Err(error) => return Err(io_error("list", &dir)(error)),
+        };
+        let mut names = Vec::new();
+        for entry in entries {
+            let entry = entry.map_err(io_error("list", &dir))?;
+            names.extend(Name::from_dir(&entry.path()));
+        }
+        names.sort();
+        let sessions = names.iter().map(|name| Self::below(home, parent, name));
+        Ok(sessions.filter(Self::is_ours).collect())
+    }
+
+    /// Creates the directories and the record of a new session.
+    ///
+    /// # Errors
+    /// They can't be written.
+    pub fn create(&self, record: &Record) -> Result<(), Error> {
+        self.claim()?;
+        for dir in [&self.lab_dir(), &self.grader_dir()] {
+            fs::create_dir_all(dir).map_err(not_made(dir))?;
+        }
+        let grader = self.grader_dir();
+        fs::set_permissions(&grader, fs::Permissions::from_mode(0o700))
+            .map_err(io_error("restrict access to", &grader))?;
+        self.save(record)
+    }
+
+    pub fn dir(&self) -> &Path {
+        &self.dir
+    }
+
+    /// The user's image store, which all sessions share.
+    pub fn images_dir(&self) -> PathBuf {
+        self.home.join("images")
+    }
+
+    /// The nodes' file systems.
+    pub fn fabric_dir(&self) -> PathBuf {
+        self.dir.join("fabric")
+    }
+
+    /// Bind-mounted into every node.
+    pub fn lab_dir(&self) -> PathBuf {
+        self.dir.join("lab")
+    }
+
+    /// The socket that a node's `check`, `task` and `hint` talk to.
+    pub fn socket(&self) -> PathBuf {
+        self.lab_dir().join("lab.sock")
+    }
+
+    /// The grader's files, which no node can see.
+    pub fn grader_dir(&self) -> PathBuf {
+        self.dir.join("grader")
+    }
+
+    fn record_path(&self) -> PathBuf {
+        self.dir.join("session.json")
+    }
+
+    pub fn exists(&self) -> bool {
+        self.is_ours() && self.record_path().exists()
+    }
+
+    /// Loads the session's record.
+    ///
+    /// # Errors
+    /// There is none, or its record is damaged.
+    pub fn load(&self) -> Result<Record, Error> {
+        if !self.is_ours() {
+            return Err(Error::Missing(self.name.clone()));
+        }
+        let path = self.record_path();
+        let text = match keep::read(&path, keep::MAX_STATE_BYTES) {
+            Ok(text) => text,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                return Err(Error::Missing(self.name.clone()));
+            }
+            Err(error) => return Err(io_error("read", &path)(error)),
+        };
+        serde_json::from_slice(&text).map_err(|source| Error::Damaged { path, source })
+    }
+
+    /// Replaces the session's record atomically.
+    ///
+    /// # Errors
+    /// The file can't be written.
+    pub fn save(&self, record: &Record) -> Result<(), Error> {
+        let path = self.record_path();
+        let text = serde_json::to_vec_pretty(record).map_err(|source| Error::Damaged {
+            path: path.clone(),
+            source,
+        })?;
+        keep::replace(&path, &text).map_err(io_error("write", &path))
+    }
+
+    /// Locks the session for this process, creating its directory if necessary.
+    ///
+    /// # Errors
+    /// [`Error::Busy`] if another process has it, [`Error::Foreign`] if the directory is not ours.
+    pub fn lock(&self) -> Result<Lock, Error> {
+        self.claim()?;
+        self.try_lock(keep::options().create(true).truncate(false))
+    }
+
+    fn try_lock(&self, options: &mut fs::OpenOptions) -> Result<Lock, Error> {
+        let path = self.dir.join(LOCK);
+        let file = options
+            .write(true)
+            .open(&path)
+            .map_err(io_error("open", &path))?;
+        match file.try_lock() {
+            Ok(()) => Ok(Lock(file)),
+            Err(TryLockError::WouldBlock) => Err(Error::Busy(self.name.clone())),
+            Err(TryLockError::Error(source)) => Err(io_error("lock", &path)(source)),
+        }
+    }
+
+    /// Whether a process is running the session.
+    pub fn is_running(&self) -> bool {
+        self.is_ours() && matches!(self.try_lock(&mut keep::options()), Err(Error::Busy(_)))
+    }
+
+    /// Like [`Self::remove`], for a caller that doesn't hold the lock.
+    ///
+    /// # Errors
+    /// As for [`Self::remove`], or [`Error::Busy`].
+    pub fn lock_and_remove(&self) -> Result<(), Error> {
+        // A lock that can't be opened is damaged or already gone, and nobody holds it.
+        let lock = self.is_ours().then(|| self.try_lock(&mut keep::options()));
+        match lock {
+            Some(Err(busy @ Error::Busy(_))) => Err(busy),
+            _ => self.remove(),
+        }
+    }
+}
+
+/// `seed`, or a random one for runs that don't specify one.
+///
+/// # Errors
+/// The system's random number generator failed.
+pub fn seed_or_random(seed: Option<u64>) -> Result<u64, Error> {
+    if let Some(seed) = seed {
+        return Ok(seed);
+    }
+    let mut bytes = [0; 4];
+    getrandom::fill(&mut bytes).map_err(|error| Error::Random(error.to_string()))?;
+    // Short enough to be typed again.
+    Ok(u64::from(u32::from_be_bytes(bytes) % 1_000_000))
+}
