@@ -126,9 +126,9 @@ fn main() -> ExitCode {
         .map(OsStr::to_owned);
     if let Some(called) = called {
         // On a node, lab commands such as `check` are links to this binary.
-        if called.to_str().is_some_and(cli::is_word) {
+        if called.to_str().is_some_and(cli::is_lab_command) {
             args[0] = called;
-            return cli::run_word(args);
+            return cli::run_lab_command(args);
         }
         // The images' programs run only through links: `kubedrill pause` must not hang.
         if called.to_str().is_some_and(applets::exists) {

@@ -135,7 +135,7 @@ fn program(text: &str) -> Result<PathBuf, String> {
 
 /// Upstream binaries to use instead of ours.
 #[derive(Debug, Clone, Default, Group)]
-pub struct Engine {
+pub struct BinaryOverrides {
     /// Use this etcd instead of the built-in one
     #[arg(long, value_name = "PATH", value_parser = program)]
     pub etcd: Option<PathBuf>,
@@ -150,8 +150,8 @@ pub struct Engine {
     pub kubectl: Option<PathBuf>,
 }
 
-impl Engine {
-    pub fn overrides(&self) -> session::Engine {
+impl BinaryOverrides {
+    pub fn overrides(&self) -> session::BinaryOverrides {
         let named = [
             ("etcd", &self.etcd),
             ("etcdctl", &self.etcdctl),
@@ -161,7 +161,7 @@ impl Engine {
         let given = named
             .into_iter()
             .filter_map(|(name, path)| Some((name.to_owned(), path.clone()?)));
-        session::Engine {
+        session::BinaryOverrides {
             binaries: given.collect(),
         }
     }
@@ -222,7 +222,7 @@ pub struct Start {
     #[command(flatten)]
     pub limits: Limits,
     #[command(flatten)]
-    pub engine: Engine,
+    pub engine: BinaryOverrides,
 }
 
 #[derive(Debug, Group)]
@@ -258,7 +258,7 @@ pub struct Exam {
     #[arg(long, value_enum, default_value = "text")]
     pub format: Format,
     #[command(flatten)]
-    pub engine: Engine,
+    pub engine: BinaryOverrides,
 }
 
 #[derive(Debug, Group)]
@@ -325,7 +325,7 @@ pub struct Play {
     #[arg(long)]
     pub seed: Option<u64>,
     #[command(flatten)]
-    pub engine: Engine,
+    pub engine: BinaryOverrides,
 }
 
 /// The default for `verify --jobs`. Four runs keep a processor busy, and eight are no faster. More
@@ -363,7 +363,7 @@ pub struct Verify {
     #[arg(long, value_enum, default_value = "text")]
     pub format: Format,
     #[command(flatten)]
-    pub engine: Engine,
+    pub engine: BinaryOverrides,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -415,7 +415,7 @@ pub struct Grade {
     #[arg(long, value_name = "MIB", default_value_t = 4096)]
     pub disk_limit: u64,
     #[command(flatten)]
-    pub engine: Engine,
+    pub engine: BinaryOverrides,
 }
 
 /// Shard number `index` of `count`, starting at 1.

@@ -24,7 +24,7 @@ use crate::{
 };
 
 /// How long to keep retrying while a lab is starting.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Sends `request` to the lab at `socket`, prints the response and returns the exit status. If the
 /// lab wants confirmation, asks the user and, on yes, sends the request again.
@@ -64,7 +64,7 @@ pub fn ask_running(session: &Session, request: &Request, as_json: bool) -> Resul
     let begun = Instant::now();
     loop {
         match ask(&session.socket(), request, as_json) {
-            Err(_) if begun.elapsed() < PATIENCE && session.is_running() => {
+            Err(_) if begun.elapsed() < TIMEOUT && session.is_running() => {
                 std::thread::sleep(Duration::from_millis(50));
             }
             other => {
@@ -95,8 +95,8 @@ fn request(name: &str, argument: Option<String>) -> Option<Request> {
 }
 
 /// Whether `name` is one of the lab commands that nodes have, such as `check`.
-pub fn is_word(name: &str) -> bool {
-    WORDS.contains(&name)
+pub fn is_lab_command(name: &str) -> bool {
+    LAB_COMMANDS.contains(&name)
 }
 
 /// Whether this process runs on a node, where `kubedrill` has only the lab commands.
@@ -108,9 +108,9 @@ pub fn is_on_a_node() -> bool {
 /// anything else, tells the user to run it on their own machine.
 pub fn run_on_node(mut args: Vec<OsString>) -> ExitCode {
     let word = args.get(1).map(|word| word.to_string_lossy().into_owned());
-    if word.as_deref().is_some_and(is_word) {
+    if word.as_deref().is_some_and(is_lab_command) {
         args.remove(0);
-        return run_word(args);
+        return run_lab_command(args);
     }
     let reply = control::send(&socket_of_node(), &Request::Mode, &|_| ()).ok();
     let output =
@@ -124,7 +124,8 @@ pub fn run_on_node(mut args: Vec<OsString>) -> ExitCode {
     }
     if let Some(word) = &word {
         // A command that exists on the host is not a typo.
-        let near = lab_format::diagnostic::nearest(word, WORDS).filter(|_| !args::is_verb(word));
+        let near =
+            lab_format::diagnostic::nearest(word, LAB_COMMANDS).filter(|_| !args::is_verb(word));
         let meant = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
         eprintln!("kubedrill: `kubedrill {word}` is not available here{meant}");
     }
@@ -133,14 +134,14 @@ pub fn run_on_node(mut args: Vec<OsString>) -> ExitCode {
 }
 
 /// All lab commands.
-const WORDS: &[&str] = &["task", "hint", "check", "next", "skip", "goto", "finish"];
+const LAB_COMMANDS: &[&str] = &["task", "hint", "check", "next", "skip", "goto", "finish"];
 
 fn socket_of_node() -> PathBuf {
     Path::new(LAB_DIR).join("lab.sock")
 }
 
 /// Runs the lab command `args[0]` on a node.
-pub fn run_word(args: Vec<OsString>) -> ExitCode {
+pub fn run_lab_command(args: Vec<OsString>) -> ExitCode {
     let mut args = args
         .into_iter()
         .map(|arg| arg.to_string_lossy().into_owned());
@@ -172,7 +173,7 @@ pub fn run_word(args: Vec<OsString>) -> ExitCode {
         Ok(status) => ExitCode::from(status),
         Err(error) => {
             eprintln!("kubedrill: the lab is not responding: {error}");
-            ExitCode::from(status::COULD_NOT_LOOK)
+            ExitCode::from(status::COULD_NOT_CHECK)
         }
     }
 }

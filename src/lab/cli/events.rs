@@ -2,11 +2,11 @@
 
 use engine::{Event, NodeChange, OnEvent, StartStep};
 
-use crate::{page::Page, progress_line::Looking};
+use crate::{page::Page, progress_line::ProgressLine};
 
 /// Does `work`, and shows its steps on a progress line that begins with `doing`.
 pub fn with_progress<T>(doing: &'static str, work: impl FnOnce(OnEvent<'_>) -> T) -> T {
-    let line = Looking::on_stderr(doing);
+    let line = ProgressLine::on_stderr(doing);
     work(&|event| match event {
         Event::Starting(step) => line.at(&step_name(step)),
         Event::Checking(name) => line.at(&name),

@@ -14,7 +14,7 @@ use crate::error::Error;
 /// precedence: `$KUBEDRILL_LABS` and the built-in labs.
 fn trusted_shelves() -> Vec<PathBuf> {
     let chosen = env::var_os("KUBEDRILL_LABS").map(PathBuf::from);
-    let shelves = chosen.into_iter().chain([standard::SHELF.into()]);
+    let shelves = chosen.into_iter().chain([standard::BUILTIN.into()]);
     shelves.filter(|shelf| standard::is_dir(shelf)).collect()
 }
 

@@ -43,10 +43,10 @@ use crate::error::{self, Error};
 const CLEAN_UP: &str = "KUBEDRILL_CLEAN_UP";
 
 /// How long to keep trying to clean up. `kubedrill stop` deletes anything left over.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How long to wait for the lab's processes before deleting their files anyway.
-const CHILDREN_PATIENCE: Duration = Duration::from_secs(5);
+const CHILDREN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Whether a signal is ending the program.
 static ENDING: AtomicBool = AtomicBool::new(false);
@@ -115,7 +115,7 @@ pub fn yield_to_signal() {
 /// alive, it could recreate deleted files.
 fn await_children() {
     let begun = Instant::now();
-    while begun.elapsed() < CHILDREN_PATIENCE {
+    while begun.elapsed() < CHILDREN_TIMEOUT {
         match waitpid(None, Some(WaitPidFlag::WNOHANG)) {
             Ok(WaitStatus::StillAlive) => thread::sleep(Duration::from_millis(5)),
             Ok(_) | Err(Errno::EINTR) => {}
@@ -136,7 +136,7 @@ pub fn clean_up(args: &[OsString]) -> Option<u8> {
     await_children();
     // Their descendants may take a little longer to exit.
     while session.remove().is_err() {
-        if begun.elapsed() > PATIENCE {
+        if begun.elapsed() > TIMEOUT {
             eprintln!("\nkubedrill: interrupted; `kubedrill stop {name}` cleans up");
             break;
         }

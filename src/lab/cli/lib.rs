@@ -5,7 +5,7 @@
 #![forbid(unsafe_code)]
 
 #[macro_use]
-mod talk;
+mod print;
 
 mod args;
 mod client;
@@ -32,8 +32,8 @@ use clap::Parser;
 
 use crate::page::Page;
 
-pub use client::{is_on_a_node, is_word, run_on_node, run_word};
-pub use grade::inside as run_grader;
+pub use client::{is_lab_command, is_on_a_node, run_lab_command, run_on_node};
+pub use grade::run_worker as run_grader;
 pub use template_worker::run as run_template_worker;
 
 /// Runs a command. `args[0]` is the program's name, and `labs` are the built-in labs.
@@ -66,7 +66,7 @@ pub fn run(args: Vec<OsString>, labs: lab_format::standard::Files) -> ExitCode {
         .and_then(|()| find::check_environment())
         .and_then(|()| match args.verb {
             Some(verb) => verbs::run(verb),
-            None => verbs::standing(args.format),
+            None => verbs::overview(args.format),
         });
     interrupt::yield_to_signal();
     match result {

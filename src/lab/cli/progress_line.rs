@@ -16,12 +16,12 @@ const BETWEEN: Duration = Duration::from_millis(200);
 const COLUMNS: usize = 80;
 
 /// Shows the progress line after half a second, until dropped.
-pub struct Looking {
+pub struct ProgressLine {
     tell: Option<Sender<String>>,
     shown: Option<JoinHandle<()>>,
 }
 
-impl Looking {
+impl ProgressLine {
     /// On standard error, if that is a terminal. `doing` is the line's first word.
     pub fn on_stderr(doing: &'static str) -> Self {
         let stderr = io::stderr();
@@ -71,7 +71,7 @@ impl Looking {
     }
 }
 
-impl Drop for Looking {
+impl Drop for ProgressLine {
     fn drop(&mut self) {
         self.tell = None;
         if let Some(shown) = self.shown.take() {

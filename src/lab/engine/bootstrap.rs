@@ -9,7 +9,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use grade::exam::Scene;
+use grade::runner::Topology;
 use lab_format::{
     Lab,
     model::{Network, Setup},
@@ -20,23 +20,23 @@ use crate::{Error, Event, OnEvent, limits, provision};
 
 /// Waits until the external etcd members, the API servers and the nodes are up, and installs the
 /// add-ons.
-pub fn await_cluster(fabric: &Fabric, scene: &Scene, lab: &Lab) -> Result<(), Error> {
-    if let Some(first) = scene.members.first().filter(|_| lab.cluster.etcd > 0) {
+pub fn await_cluster(fabric: &Fabric, topology: &Topology, lab: &Lab) -> Result<(), Error> {
+    if let Some(first) = topology.members.first().filter(|_| lab.cluster.etcd > 0) {
         let members = Exec::bash(provision::AWAIT_ETCD);
         finish(fabric, first, "starting etcd", &members)?;
     }
-    let Some(control_plane) = &scene.control_plane else {
+    let Some(control_plane) = &topology.control_plane else {
         return Ok(());
     };
     let addresses = |names: &[String]| -> Vec<Ipv4Addr> {
-        let known = names.iter().filter_map(|name| scene.addresses.get(name));
+        let known = names.iter().filter_map(|name| topology.addresses.get(name));
         known.copied().collect()
     };
     let cluster = lab.cluster;
     let control_planes = addresses(&cluster.control_plane_names());
     let external = match cluster.etcd {
         0 => vec![],
-        _ => addresses(&scene.members),
+        _ => addresses(&topology.members),
     };
     let apis: Vec<String> = control_planes.iter().map(Ipv4Addr::to_string).collect();
     let nodes = cluster.control_planes + cluster.workers;
@@ -83,7 +83,7 @@ pub fn await_cluster(fabric: &Fabric, scene: &Scene, lab: &Lab) -> Result<(), Er
 
 /// Waits for the API server after a resume or a reboot. A timeout is not an error, because the
 /// student may be in the middle of a repair.
-pub fn await_answer(fabric: &Fabric, node: &str, on_event: OnEvent<'_>) -> Result<(), Error> {
+pub fn await_api(fabric: &Fabric, node: &str, on_event: OnEvent<'_>) -> Result<(), Error> {
     const WAIT: &str = "export KUBECONFIG=/etc/kubernetes/super-admin.conf
         cd /etc/kubernetes/manifests 2>/dev/null || exit 0
         ls etcd.yaml kube-apiserver.yaml >/dev/null 2>&1 || exit 0

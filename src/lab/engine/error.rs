@@ -5,14 +5,14 @@ use std::{io, path::PathBuf};
 use grade::Report;
 use lab_format::{InvalidName, LoadError};
 
-use crate::{host::Lack, provision, session, tools::Missing};
+use crate::{host::HostError, provision, session, tools::Missing};
 
 /// The exit statuses.
 pub mod status {
     pub const DONE: u8 = 0;
     pub const NOT_SOLVED: u8 = 1;
     pub const USAGE: u8 = 2;
-    pub const COULD_NOT_LOOK: u8 = 3;
+    pub const COULD_NOT_CHECK: u8 = 3;
     pub const HOST: u8 = 4;
     pub const FAILED: u8 = 5;
 }
@@ -22,7 +22,7 @@ pub fn grade_status(report: &Report) -> u8 {
     if report.solved() {
         status::DONE
     } else if report.unknown() {
-        status::COULD_NOT_LOOK
+        status::COULD_NOT_CHECK
     } else {
         status::NOT_SOLVED
     }
@@ -72,7 +72,7 @@ pub enum Error {
     NoUsers(String),
     /// This machine is too small for labs, or not set up for them.
     #[error(transparent)]
-    Host(#[from] Lack),
+    Host(#[from] HostError),
     /// A lab's scripts use programs that aren't installed.
     #[error("{what} requires programs that are not installed: {}", missing.advice())]
     NoTools { what: String, missing: Missing },
@@ -102,7 +102,7 @@ impl Error {
             | Self::Host(_)
             | Self::Session(session::Error::Closed { .. })
             | Self::NoTools { .. } => status::HOST,
-            Self::Grade(_) => status::COULD_NOT_LOOK,
+            Self::Grade(_) => status::COULD_NOT_CHECK,
             _ => status::FAILED,
         }
     }

@@ -71,12 +71,12 @@ impl fmt::Display for Home {
 
 /// What the machine lacks, and what to do about it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Lack {
+pub enum HostError {
     #[error(
         "labs are stored in {0}, which is not writable ({1}): set {2} to another directory",
         home, reason, home.variable
     )]
-    Place { home: Home, reason: String },
+    Unwritable { home: Home, reason: String },
     #[error(
         "labs are stored in {0}, but its file system is mounted `noexec`: set {1} to another \
          directory", home, home.variable
@@ -105,13 +105,13 @@ pub enum Lack {
 
 /// The resources that a lab needs in order to start.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Needs {
+pub struct Requirements {
     pub bytes: u64,
     pub files: u64,
     pub memory_bytes: u64,
 }
 
-impl Needs {
+impl Requirements {
     /// Measured values plus some headroom. Each etcd member preallocates two WAL files of 64 MB.
     pub fn of(cluster: Cluster) -> Self {
         let nodes = cluster.node_names().len() as u64;
@@ -144,17 +144,17 @@ impl Home {
     ///
     /// # Errors
     /// It isn't writable, or is mounted `noexec`.
-    pub fn fits(&self) -> Result<(), Lack> {
+    pub fn fits(&self) -> Result<(), HostError> {
         let flags = AccessFlags::W_OK | AccessFlags::X_OK;
         if let Err(errno) = access(existing(&self.path), flags) {
-            return Err(Lack::Place {
+            return Err(HostError::Unwritable {
                 home: self.clone(),
                 reason: errno.desc().to_lowercase(),
             });
         }
         let flags = file_system(&self.path).map(|found| found.flags());
         if flags.is_some_and(|flags| flags.contains(FsFlags::ST_NOEXEC)) {
-            return Err(Lack::Execution { home: self.clone() });
+            return Err(HostError::Execution { home: self.clone() });
         }
         Ok(())
     }
@@ -163,11 +163,11 @@ impl Home {
     ///
     /// # Errors
     /// Names the first resource that falls short.
-    pub fn has_room(&self, needs: Needs) -> Result<(), Lack> {
+    pub fn has_room(&self, needs: Requirements) -> Result<(), HostError> {
         if let Some(found) = file_system(&self.path) {
             let free = free_bytes(&found);
             if free < needs.bytes {
-                return Err(Lack::Room {
+                return Err(HostError::Room {
                     home: self.clone(),
                     free: free / MIB,
                     needed: needs.bytes / MIB,
@@ -176,7 +176,7 @@ impl Home {
             let free = found.files_available();
             // File systems that allocate inodes on demand report 0.
             if found.files() > 0 && free < needs.files {
-                return Err(Lack::Files {
+                return Err(HostError::Files {
                     home: self.clone(),
                     free,
                     needed: needs.files,
@@ -184,7 +184,7 @@ impl Home {
             }
         }
         match free_memory() {
-            Some(free) if free < needs.memory_bytes => Err(Lack::Memory {
+            Some(free) if free < needs.memory_bytes => Err(HostError::Memory {
                 free: free / MIB,
                 needed: needs.memory_bytes / MIB,
             }),
@@ -198,10 +198,10 @@ impl Home {
     /// Not even the first one fits.
     pub fn side_by_side(
         &self,
-        all: impl IntoIterator<Item = Needs>,
+        all: impl IntoIterator<Item = Requirements>,
         limit: usize,
-    ) -> Result<usize, Lack> {
-        let mut sum = Needs::default();
+    ) -> Result<usize, HostError> {
+        let mut sum = Requirements::default();
         let mut fitting = 0;
         for needs in all.into_iter().take(limit.max(1)) {
             sum.bytes += needs.bytes;
@@ -220,10 +220,10 @@ impl Home {
     ///
     /// # Errors
     /// The file system is full.
-    pub fn is_not_full(&self) -> Result<(), Lack> {
+    pub fn is_not_full(&self) -> Result<(), HostError> {
         match file_system(&self.path) {
             Some(found) if free_bytes(&found) < FULL_BYTES => {
-                Err(Lack::Full { home: self.clone() })
+                Err(HostError::Full { home: self.clone() })
             }
             _ => Ok(()),
         }
@@ -282,15 +282,15 @@ mod tests {
 
     #[test]
     fn what_is_short_is_named_with_numbers() {
-        let nothing = Needs::default();
+        let nothing = Requirements::default();
         let home = home(Path::new("/"));
         assert_eq!(home.has_room(nothing), Ok(()));
         let (bytes, files, memory_bytes) = (u64::MAX, u64::MAX, u64::MAX);
         for (needs, word) in [
-            (Needs { bytes, ..nothing }, "MiB left"),
-            (Needs { files, ..nothing }, "more files"),
+            (Requirements { bytes, ..nothing }, "MiB left"),
+            (Requirements { files, ..nothing }, "more files"),
             (
-                Needs {
+                Requirements {
                     memory_bytes,
                     ..nothing
                 },
@@ -311,9 +311,9 @@ mod tests {
     fn as_many_labs_run_side_by_side_as_there_is_room_for() {
         let home = home(Path::new("/"));
         let all = |bytes: [u64; 3]| {
-            bytes.map(|bytes| Needs {
+            bytes.map(|bytes| Requirements {
                 bytes,
-                ..Needs::default()
+                ..Requirements::default()
             })
         };
         assert_eq!(home.side_by_side(all([1, 1, 1]), 2), Ok(2));

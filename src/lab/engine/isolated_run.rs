@@ -18,7 +18,7 @@ use crate::{
     error::{Error, status},
     host,
     limits::{self, Limits},
-    session::{Engine, Session},
+    session::{BinaryOverrides, Session},
 };
 
 /// How much of the end of a run's output is kept.
@@ -81,7 +81,7 @@ pub fn run(
     given: &BTreeMap<String, String>,
     script: &[u8],
     limits: &Limits,
-    engine: &Engine,
+    engine: &BinaryOverrides,
 ) -> Result<Run, Error> {
     let mut args: Vec<OsString> = vec!["start".into(), dir.into(), "--discard".into()];
     for (flag, limit) in [
@@ -121,7 +121,7 @@ pub fn run_program<T: DeserializeOwned>(
     args: &[OsString],
     seed: u64,
     script: &[u8],
-    engine: &Engine,
+    engine: &BinaryOverrides,
 ) -> Result<Ran<T>, Error> {
     let io = |what: &'static str| {
         move |source: io::Error| Error::Io {
@@ -156,7 +156,7 @@ pub fn run_program<T: DeserializeOwned>(
     let graded = output
         .status
         .code()
-        .is_some_and(|code| code <= i32::from(status::COULD_NOT_LOOK));
+        .is_some_and(|code| code <= i32::from(status::COULD_NOT_CHECK));
     match serde_json::from_slice(&output.stdout) {
         Ok(grade) if graded => Ok(Ran {
             grade,

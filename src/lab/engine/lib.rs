@@ -26,4 +26,4 @@ pub mod view;
 
 pub use error::Error;
 pub use event::{Event, NodeChange, OnEvent, StartStep};
-pub use running_lab::Stage;
+pub use running_lab::RunningLab;

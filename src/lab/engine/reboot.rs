@@ -2,7 +2,7 @@
 
 use sandbox::{Boot, Fabric, NodeState};
 
-use crate::{Error, Event, NodeChange, OnEvent, Stage, bootstrap::await_answer};
+use crate::{Error, Event, NodeChange, OnEvent, RunningLab, bootstrap::await_api};
 
 /// The current runs of all nodes that are up.
 pub fn boots(fabric: &Fabric) -> Result<Vec<Boot>, Error> {
@@ -38,30 +38,38 @@ pub fn follow(
 
 /// Like [`follow`], for the lab's main shell, whose node must not stay off. Returns whether to open
 /// a new shell.
-pub fn reopens(stage: &Stage, boots: &[Boot], on_event: OnEvent<'_>) -> Result<bool, Error> {
-    let node = stage.lab.home_node();
-    match follow(&stage.fabric, boots, node, on_event) {
+pub fn reopens(
+    running_lab: &RunningLab,
+    boots: &[Boot],
+    on_event: OnEvent<'_>,
+) -> Result<bool, Error> {
+    let node = running_lab.lab.home_node();
+    match follow(&running_lab.fabric, boots, node, on_event) {
         None => return Ok(false),
         Some(NodeState::Up) => {}
         Some(NodeState::Down) => {
             on_event(Event::Node(node.into(), NodeChange::SwitchingOn));
-            stage.fabric.reboot(node)?;
+            running_lab.fabric.reboot(node)?;
         }
     }
-    settle(stage, boots, on_event)?;
+    settle(running_lab, boots, on_event)?;
     on_event(Event::Node(node.into(), NodeChange::Up));
     Ok(true)
 }
 
 /// Waits for the nodes that have begun to shut down since `boots`, so that none is graded halfway
 /// through a reboot.
-pub fn settle(stage: &Stage, boots: &[Boot], on_event: OnEvent<'_>) -> Result<(), Error> {
-    let control_planes = stage.lab.cluster.control_plane_names();
+pub fn settle(
+    running_lab: &RunningLab,
+    boots: &[Boot],
+    on_event: OnEvent<'_>,
+) -> Result<(), Error> {
+    let control_planes = running_lab.lab.cluster.control_plane_names();
     for boot in boots.iter().filter(|boot| boot.is_over()) {
         // If the whole lab has stopped, the grader says so.
-        let state = stage.fabric.await_shutdown(boot).ok();
+        let state = running_lab.fabric.await_shutdown(boot).ok();
         if state == Some(NodeState::Up) && control_planes.contains(&boot.node) {
-            await_answer(&stage.fabric, &boot.node, on_event)?;
+            await_api(&running_lab.fabric, &boot.node, on_event)?;
         }
     }
     Ok(())

@@ -9,25 +9,25 @@ use std::{
     time::{Duration, Instant},
 };
 
-use grade::{Facts, Report, exam::Scene};
+use grade::{Baseline, Report, runner::Topology};
 use lab_format::{Lab, keep};
 use sandbox::{Exec, Fabric, FabricSpec};
 use time::OffsetDateTime;
 
 use crate::{
     Error, Event, OnEvent, StartStep,
-    bootstrap::{await_answer, await_cluster, set_up},
+    bootstrap::{await_api, await_cluster, set_up},
     faults,
-    host::{self, Home, Needs, PARENT},
+    host::{self, Home, PARENT, Requirements},
     progress::{self, Attempt, Best, Kind},
     provision,
-    session::{Engine, Grade, Lock, Record, Session},
+    session::{BinaryOverrides, Grade, Lock, Record, Session},
     tools,
-    view::Pace,
+    view::Progress,
 };
 
 /// A running lab. Dropping it stops the nodes but keeps their files.
-pub struct Stage {
+pub struct RunningLab {
     pub lab: Lab,
     pub session: Session,
     pub fabric: Fabric,
@@ -39,8 +39,8 @@ pub struct Stage {
     since: Instant,
     /// Time spent in the lab before it was resumed, excluding breaks.
     worked_before: Duration,
-    facts: Facts,
-    scene: Scene,
+    baseline: Baseline,
+    topology: Topology,
     _lock: Lock,
 }
 
@@ -64,7 +64,7 @@ pub fn can_run(lab: &Lab) -> Result<(), Error> {
     Ok(Home::of_sessions()?.fits()?)
 }
 
-impl Stage {
+impl RunningLab {
     /// Starts a lab from scratch, deleting any earlier run of the session.
     ///
     /// # Errors
@@ -72,7 +72,7 @@ impl Stage {
     pub fn prepare(
         lab: Lab,
         session: Session,
-        engine: Engine,
+        engine: BinaryOverrides,
         on_event: OnEvent<'_>,
     ) -> Result<Self, Error> {
         can_run(&lab)?;
@@ -81,7 +81,7 @@ impl Stage {
         session.clear()?;
         let left = session.clone();
         let prepared = home
-            .has_room(Needs::of(lab.cluster))
+            .has_room(Requirements::of(lab.cluster))
             .map_err(Error::from)
             .and_then(|()| Self::build(lab, session, engine, lock, on_event));
         prepared.map_err(|error| {
@@ -95,7 +95,7 @@ impl Stage {
     fn build(
         lab: Lab,
         session: Session,
-        engine: Engine,
+        engine: BinaryOverrides,
         lock: Lock,
         on_event: OnEvent<'_>,
     ) -> Result<Self, Error> {
@@ -119,7 +119,7 @@ impl Stage {
         session.create(&record)?;
         let spec = provision::nodes(&lab, &session, &record.engine, OffsetDateTime::now_utc())?;
         save(&session.grader_dir().join("fabric.json"), &spec)?;
-        let scene = scene(&spec, &lab);
+        let topology = topology(&spec, &lab);
         let reach = |step| {
             tracing::debug!(lab = %lab.id, lab.seed, ?step, elapsed = ?begun.elapsed(), "starting");
             on_event(Event::Starting(step));
@@ -127,7 +127,7 @@ impl Stage {
         reach(StartStep::Nodes);
         let fabric = boot(&spec, &session)?;
         reach(StartStep::Cluster);
-        await_cluster(&fabric, &scene, &lab)?;
+        await_cluster(&fabric, &topology, &lab)?;
         let ready_after = begun.elapsed();
         for (at, setup) in lab.setup.iter().enumerate() {
             let (number, total) = (at + 1, lab.setup.len());
@@ -136,11 +136,11 @@ impl Stage {
             set_up(&fabric, setup, &step, environment(&lab))?;
         }
         reach(StartStep::Baseline);
-        let facts = grade::record_facts(&fabric, &session.grader_dir(), &scene)?;
-        save(&session.grader_dir().join("facts.json"), &facts)?;
+        let baseline = grade::record_baseline(&fabric, &session.grader_dir(), &topology)?;
+        save(&session.grader_dir().join("facts.json"), &baseline)?;
         reach(StartStep::Faults);
         let now = OffsetDateTime::now_utc().unix_timestamp();
-        faults::bring_about(&fabric, &lab.faults, now)?;
+        faults::inject(&fabric, &lab.faults, now)?;
         record.ready = true;
         session.save(&record)?;
         Ok(Self {
@@ -151,8 +151,8 @@ impl Stage {
             took: begun.elapsed(),
             since: Instant::now(),
             worked_before: Duration::ZERO,
-            facts,
-            scene,
+            baseline,
+            topology,
             _lock: lock,
         })
     }
@@ -179,15 +179,15 @@ impl Stage {
         session.require_no_links()?;
         let mut spec: FabricSpec = load(&session.grader_dir().join("fabric.json"))?;
         provision::rebind(&mut spec, &session);
-        let facts: Facts = load(&session.grader_dir().join("facts.json"))?;
-        let scene = scene(&spec, &lab);
+        let baseline: Baseline = load(&session.grader_dir().join("facts.json"))?;
+        let topology = topology(&spec, &lab);
         // If the supervisor was killed, its fabric may still be shutting down.
         if let Some(leftover) = Fabric::attach(&session.fabric_dir())? {
             leftover.stop()?;
         }
         let fabric = boot(&spec, &session)?;
-        if let Some(node) = &scene.control_plane {
-            await_answer(&fabric, node, on_event)?;
+        if let Some(node) = &topology.control_plane {
+            await_api(&fabric, node, on_event)?;
         }
         let ready_after = begun.elapsed();
         Ok(Self {
@@ -198,8 +198,8 @@ impl Stage {
             took: ready_after,
             since: Instant::now(),
             worked_before: Duration::from_secs(record.worked_seconds),
-            facts,
-            scene,
+            baseline,
+            topology,
             _lock: lock,
         })
     }
@@ -226,8 +226,8 @@ impl Stage {
         let mut report = grade::grade(
             &self.fabric,
             &self.session.grader_dir(),
-            &self.scene,
-            &self.facts,
+            &self.topology,
+            &self.baseline,
             &self.lab,
             &costs,
             &|name| on_event(Event::Checking(name.to_owned())),
@@ -245,7 +245,7 @@ impl Stage {
     ///
     /// # Errors
     /// The session's record can't be read, or a file can't be written.
-    pub fn remember(&self, report: &Report) -> Result<Pace, Error> {
+    pub fn remember(&self, report: &Report) -> Result<Progress, Error> {
         let mut record = self.session.load()?;
         let solved = report.solved();
         record.grade = Some(Grade {
@@ -276,7 +276,7 @@ impl Stage {
             result: best,
         };
         record_attempt(Kind::Lab, &self.lab.dir, attempt)?;
-        Ok(pace(&record))
+        Ok(progress(&record))
     }
 
     /// Total time spent in the lab, excluding breaks.
@@ -288,9 +288,9 @@ impl Stage {
     ///
     /// # Errors
     /// The session's record can't be read.
-    pub fn pace(&self) -> Result<Pace, Error> {
-        let known = pace(&self.session.load()?);
-        Ok(Pace {
+    pub fn progress(&self) -> Result<Progress, Error> {
+        let known = progress(&self.session.load()?);
+        Ok(Progress {
             worked: self.worked(),
             ..known
         })
@@ -316,7 +316,7 @@ impl Stage {
     }
 }
 
-impl Drop for Stage {
+impl Drop for RunningLab {
     fn drop(&mut self) {
         if let Err(error) = self.fabric.stop() {
             tracing::error!(%error, "could not stop the nodes");
@@ -340,9 +340,9 @@ pub fn record_attempt(kind: Kind, source: &Path, attempt: Attempt) -> Result<(),
     })
 }
 
-fn pace(record: &Record) -> Pace {
+fn progress(record: &Record) -> Progress {
     let solved = record.solved_after.iter();
-    Pace {
+    Progress {
         worked: Duration::from_secs(record.worked_seconds),
         solved_after: solved
             .map(|(task, seconds)| (task.clone(), Duration::from_secs(*seconds)))
@@ -385,13 +385,13 @@ fn environment(lab: &Lab) -> Vec<(String, String)> {
         .collect()
 }
 
-fn scene(spec: &FabricSpec, lab: &Lab) -> Scene {
+fn topology(spec: &FabricSpec, lab: &Lab) -> Topology {
     let addresses: BTreeMap<String, Ipv4Addr> = spec
         .nodes
         .iter()
         .map(|node| (node.name.clone(), node.address))
         .collect();
-    Scene {
+    Topology {
         addresses,
         control_plane: lab.cluster.control_plane_names().into_iter().next(),
         members: lab.cluster.member_names(),

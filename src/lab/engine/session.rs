@@ -32,7 +32,7 @@ const SESSIONS: &str = "sessions";
 
 /// Programs from the host that replace the built-in ones.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Engine {
+pub struct BinaryOverrides {
     /// Maps a name such as `etcd` or `kubectl` to a path on the host.
     pub binaries: BTreeMap<String, PathBuf>,
 }
@@ -52,7 +52,7 @@ pub struct Record {
     pub given: BTreeMap<String, String>,
     /// RFC 3339, UTC.
     pub started_at: String,
-    pub engine: Engine,
+    pub engine: BinaryOverrides,
     /// Whether the setup finished. If not, the session starts over.
     pub ready: bool,
     /// The included tasks. An exam may include only some of a lab's tasks.

@@ -87,7 +87,7 @@ fn next_lab(lab: &Lab) -> Option<Name> {
 
 /// A student's progress in a lab.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct Pace {
+pub struct Progress {
     /// Time spent in the lab, excluding breaks.
     pub worked: Duration,
     /// The tasks solved as of the last check, each with the value of `worked` when it first passed.

@@ -1,4 +1,4 @@
-//! The standard labs, which are embedded in the program. Paths that start with [`SHELF`] refer to
+//! The standard labs, which are embedded in the program. Paths that start with [`BUILTIN`] refer to
 //! them; all other paths refer to the file system.
 
 use std::{
@@ -15,9 +15,9 @@ use crate::keep;
 pub const MAX_FILE_BYTES: u64 = 256 << 10;
 
 /// The virtual directory of the standard labs.
-pub const SHELF: &str = "standard-labs:";
+pub const BUILTIN: &str = "standard-labs:";
 
-/// Sorted paths, relative to [`SHELF`], with the files' contents.
+/// Sorted paths, relative to [`BUILTIN`], with the files' contents.
 pub type Files = &'static [(&'static str, &'static str)];
 
 static FILES: OnceLock<Files> = OnceLock::new();
@@ -33,7 +33,7 @@ fn all() -> Files {
 
 /// Whether `path` refers to the standard labs.
 pub fn holds(path: &Path) -> bool {
-    path.starts_with(SHELF)
+    path.starts_with(BUILTIN)
 }
 
 /// Where `path` comes from, for reports: `built-in`, or the absolute path.
@@ -65,7 +65,7 @@ pub fn is_inside(dir: &Path, path: &Path) -> bool {
 /// It is missing, unreadable, not UTF-8, not a regular file, larger than [`MAX_FILE_BYTES`], or a
 /// link that leads out of `dir`.
 pub fn read(dir: &Path, path: &Path) -> io::Result<String> {
-    if let Ok(below) = path.strip_prefix(SHELF) {
+    if let Ok(below) = path.strip_prefix(BUILTIN) {
         let found = all().iter().find(|(name, _)| Path::new(name) == below);
         let (_, text) = found.ok_or(io::ErrorKind::NotFound)?;
         return Ok(text.replace("\r\n", "\n"));
@@ -88,7 +88,7 @@ pub fn sha256(bytes: &[u8]) -> String {
 
 /// Whether `path` is a file.
 pub fn is_file(path: &Path) -> bool {
-    match path.strip_prefix(SHELF) {
+    match path.strip_prefix(BUILTIN) {
         Ok(below) => all().iter().any(|(name, _)| Path::new(name) == below),
         Err(_) => path.is_file(),
     }
@@ -96,7 +96,7 @@ pub fn is_file(path: &Path) -> bool {
 
 /// Whether `path` is a directory.
 pub fn is_dir(path: &Path) -> bool {
-    match path.strip_prefix(SHELF) {
+    match path.strip_prefix(BUILTIN) {
         Ok(below) => all()
             .iter()
             .any(|(name, _)| Path::new(name) != below && Path::new(name).starts_with(below)),
@@ -106,7 +106,7 @@ pub fn is_dir(path: &Path) -> bool {
 
 /// The entries of `dir`, sorted by name. Empty if it can't be read.
 pub fn entries(dir: &Path) -> Vec<PathBuf> {
-    let mut found: Vec<PathBuf> = match dir.strip_prefix(SHELF) {
+    let mut found: Vec<PathBuf> = match dir.strip_prefix(BUILTIN) {
         Ok(below) => all()
             .iter()
             .filter_map(|(name, _)| Path::new(name).strip_prefix(below).ok()?.iter().next())
@@ -133,7 +133,7 @@ mod tests {
             ("a/solutions/x.sh", "of x"),
             ("order.toml", "the order"),
         ]);
-        let path = |below: &str| Path::new(SHELF).join(below);
+        let path = |below: &str| Path::new(BUILTIN).join(below);
         let names = |dir: &str| -> Vec<String> {
             let entries = entries(&path(dir)).into_iter();
             entries

@@ -1,34 +1,34 @@
 //! The grader: defines the probes, runs them and turns their outcomes into a report.
 //!
-//! Probes run in a separate process in the lab's network (see [`inside()`]), which reads the nodes'
+//! Probes run in a separate process in the lab's network (see [`run_worker`]), which reads the nodes'
 //! files from outside. A check that could not be made says so, and never counts as failed.
 //!
 //! This crate never changes the cluster.
 #![forbid(unsafe_code)]
 
-pub mod assignment;
-pub mod exam;
+pub mod exam_report;
 mod format;
 #[cfg(test)]
 mod format_tests;
-mod inside;
 mod keyspace;
 mod live;
 mod logs;
 mod member;
 mod node;
 mod overlay;
-pub mod paper;
-mod patience;
 mod probe;
 mod probes;
+pub mod request;
+mod retry_budget;
 mod run;
+pub mod runner;
 pub mod verdict;
+mod worker;
 
-pub use assignment::{Assignment, Facts};
-pub use exam::{GradeError, grade, lost, record_facts, rejected};
+pub use exam_report::ExamReport;
 pub use format::{FORMAT, load, load_pack, load_with};
-pub use inside::inside;
-pub use paper::Paper;
 pub use probes::command::script_of;
+pub use request::{Baseline, GradeRequest};
+pub use runner::{GradeError, grade, lost, record_baseline, rejected};
 pub use verdict::{Outcome, Provenance, Report, TaskReport};
+pub use worker::run as run_worker;

@@ -36,7 +36,7 @@ pub fn etcd_lines(node: &Node<'_>, mark: &str) -> Result<Vec<Value>, Outcome> {
             continue;
         };
         for line in BufReader::new(file).split(b'\n') {
-            let line = line.map_err(|error| node.blind(&path, error.to_string()))?;
+            let line = line.map_err(|error| node.cannot_check(&path, error.to_string()))?;
             let line = String::from_utf8_lossy(&line);
             found.extend(inner_json(&line).filter(|_| line.contains(mark)));
         }

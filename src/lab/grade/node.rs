@@ -31,7 +31,7 @@ pub enum Entry {
 
 impl Node<'_> {
     /// Formats a path for messages, as `node:path`.
-    pub fn place(&self, path: &str) -> String {
+    pub fn location(&self, path: &str) -> String {
         format!("{}:{path}", self.name)
     }
 
@@ -48,11 +48,11 @@ impl Node<'_> {
             Err(error) if error.raw_os_error() == Some(ENXIO) => {
                 return Ok(Entry::Other("a socket"));
             }
-            Err(error) => return Err(self.blind(path, error.to_string())),
+            Err(error) => return Err(self.cannot_check(path, error.to_string())),
         };
         let metadata = file
             .metadata()
-            .map_err(|error| self.blind(path, error.to_string()))?;
+            .map_err(|error| self.cannot_check(path, error.to_string()))?;
         Ok(match kind(&metadata) {
             None => Entry::File(file, metadata),
             Some(other) => Entry::Other(other),
@@ -67,12 +67,12 @@ impl Node<'_> {
         let dir = match self.fabric.open_in_node(self.name, Path::new(path)) {
             Ok(dir) => dir,
             Err(error) if is_missing(&error) => return Ok(Vec::new()),
-            Err(error) => return Err(self.blind(path, error.to_string())),
+            Err(error) => return Err(self.cannot_check(path, error.to_string())),
         };
         let entries = match fs::read_dir(format!("/proc/self/fd/{}", dir.as_raw_fd())) {
             Ok(entries) => entries,
             Err(error) if is_missing(&error) => return Ok(Vec::new()),
-            Err(error) => return Err(self.blind(path, error.to_string())),
+            Err(error) => return Err(self.cannot_check(path, error.to_string())),
         };
         let mut names: Vec<String> = entries
             .flatten()
@@ -93,11 +93,11 @@ impl Node<'_> {
             Err(error) if is_missing(&error) => return Ok(None),
             Err(error) => Err(error),
         };
-        let metadata = metadata.map_err(|error| self.blind(path, error.to_string()))?;
+        let metadata = metadata.map_err(|error| self.cannot_check(path, error.to_string()))?;
         match self.fabric.user_in_node(metadata.uid()) {
             Ok(Some(uid)) => Ok(Some(uid)),
-            Ok(None) => Err(self.blind(path, "its owner is not a user in the lab".into())),
-            Err(error) => Err(self.blind(path, error.to_string())),
+            Ok(None) => Err(self.cannot_check(path, "its owner is not a user in the lab".into())),
+            Err(error) => Err(self.cannot_check(path, error.to_string())),
         }
     }
 
@@ -132,14 +132,14 @@ impl Node<'_> {
                 let mut text = Vec::new();
                 file.take(LIMIT_BYTES)
                     .read_to_end(&mut text)
-                    .map_err(|error| Err(self.blind(path, error.to_string())))?;
+                    .map_err(|error| Err(self.cannot_check(path, error.to_string())))?;
                 String::from_utf8(text).map_err(|_| Ok("a binary file".into()))
             }
         }
     }
 
-    pub fn blind(&self, path: &str, reason: String) -> Outcome {
-        Outcome::could_not_look(self.place(path), reason)
+    pub fn cannot_check(&self, path: &str, reason: String) -> Outcome {
+        Outcome::error(self.location(path), reason)
     }
 }
 

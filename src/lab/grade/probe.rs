@@ -9,11 +9,11 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::{
-    assignment::{Certificates, Facts},
     keyspace::Keyspace,
     live::{Api, Etcd, Identity},
     node::Node,
-    patience::Patience,
+    request::{Baseline, Certificates},
+    retry_budget::RetryBudget,
     run::Ran,
     verdict::Outcome,
 };
@@ -40,42 +40,42 @@ pub trait Probe: DeserializeOwned + JsonSchema {
     fn validate(&self, _table: &Table<'_>, _cluster: Cluster) {}
 
     /// A command to run on the node first, and its time limit in seconds. The result is in
-    /// [`Scene::ran`].
+    /// [`ProbeContext::ran`].
     fn command(&self) -> Option<(Exec, u32)> {
         None
     }
 
     /// Inspects the lab without changing it.
-    async fn check(&self, scene: &Scene<'_>) -> Result;
+    async fn check(&self, context: &ProbeContext<'_>) -> Result;
 }
 
 /// Everything a probe can inspect.
-pub struct Scene<'a> {
+pub struct ProbeContext<'a> {
     pub node: Node<'a>,
     /// The addresses of all nodes.
     pub addresses: &'a BTreeMap<String, Ipv4Addr>,
     pub address: Ipv4Addr,
     /// False in an etcd-only lab.
     pub has_kubernetes: bool,
-    pub facts: &'a Facts,
+    pub baseline: &'a Baseline,
     pub etcd: &'a Etcd,
     pub api: &'a Api,
     /// The waiting budget that all checks share.
-    pub patience: &'a Patience,
+    pub retry_budget: &'a RetryBudget,
     /// Includes the CAs that the lab started with.
     pub certificates: &'a Certificates,
     /// How the command of this check ended, if it has one.
     pub ran: Option<&'a Ran>,
 }
 
-impl Scene<'_> {
+impl ProbeContext<'_> {
     /// Identifies the etcd member at `address`, retrying for a few seconds.
     ///
     /// # Errors
     /// Why it didn't answer.
     pub async fn identity(&self, address: Ipv4Addr) -> std::result::Result<Identity, String> {
         let ask = async || self.etcd.identity(address).await;
-        self.patience.until(SETTLE, ask).await
+        self.retry_budget.until(SETTLE, ask).await
     }
 
     /// Every node of the lab.
@@ -112,7 +112,7 @@ pub fn stored_uid_is(stored: &[u8], wanted: &str) -> bool {
 
 /// Fails unless the keyspace contains all of `holds` and none of `lacks`.
 pub fn keys_are_as_asked(
-    place: &str,
+    location: &str,
     keyspace: &Keyspace,
     holds: &[String],
     lacks: &[String],
@@ -132,5 +132,5 @@ pub fn keys_are_as_asked(
         (holds, "") => format!("a keyspace that contains {holds}"),
         (holds, lacks) => format!("a keyspace that contains {holds} but not {lacks}"),
     };
-    Err(Outcome::failed(place, found, expected))
+    Err(Outcome::failed(location, found, expected))
 }

@@ -22,14 +22,14 @@ pub enum Outcome {
         /// What should have been there.
         expected: String,
         /// The file, object or endpoint that was checked.
-        place: String,
+        location: String,
     },
     /// The check could not be made, so it neither passed nor failed.
-    CouldNotLook {
+    Error {
         /// Why not.
         reason: String,
         /// The file, object or endpoint that should have been checked.
-        place: String,
+        location: String,
     },
 }
 
@@ -58,21 +58,21 @@ impl Outcome {
     }
 
     pub fn failed(
-        place: impl Into<String>,
+        location: impl Into<String>,
         found: impl Into<String>,
         expected: impl Into<String>,
     ) -> Self {
         Self::Failed {
             found: visible(found),
             expected: expected.into(),
-            place: visible(place),
+            location: visible(location),
         }
     }
 
-    pub fn could_not_look(place: impl Into<String>, reason: impl Into<String>) -> Self {
-        Self::CouldNotLook {
+    pub fn error(location: impl Into<String>, reason: impl Into<String>) -> Self {
+        Self::Error {
             reason: visible(reason),
-            place: visible(place),
+            location: visible(location),
         }
     }
 }
@@ -123,16 +123,17 @@ impl TaskReport {
                 Outcome::Failed {
                     found,
                     expected,
-                    place,
+                    location,
                 } => Some(format!(
-                    "{}: found {}, expected {expected} ({place})",
+                    "{}: found {}, expected {expected} ({location})",
                     check.name,
                     // Program output may have trailing whitespace.
                     found.trim_end()
                 )),
-                Outcome::CouldNotLook { reason, place } => {
-                    Some(format!("{}: could not check {place}: {reason}", check.name))
-                }
+                Outcome::Error { reason, location } => Some(format!(
+                    "{}: could not check {location}: {reason}",
+                    check.name
+                )),
             })
             .collect()
     }
@@ -270,14 +271,14 @@ mod tests {
     fn a_task_is_all_or_nothing_and_pays_for_its_hints() {
         let passed = || check(Outcome::passed("yes"));
         let failed = || check(Outcome::failed("here", "no", "yes"));
-        let blind = || check(Outcome::could_not_look("there", "dark"));
+        let cannot_check = || check(Outcome::error("there", "dark"));
         for (checks, hints, earned, unknown) in [
             (vec![passed(), passed()], 0, 300, false),
             (vec![passed(), passed()], 20, 240, false),
             (vec![passed(), passed()], 120, 0, false),
             (vec![passed(), failed()], 0, 0, false),
-            (vec![failed(), blind()], 0, 0, false),
-            (vec![passed(), blind()], 0, 0, true),
+            (vec![failed(), cannot_check()], 0, 0, false),
+            (vec![passed(), cannot_check()], 0, 0, true),
         ] {
             let task = TaskReport::new("task", 3, hints, checks);
             assert_eq!((task.earned_hundredths, task.unknown()), (earned, unknown));
@@ -303,10 +304,7 @@ mod tests {
         for (other, same) in [
             ([seen("revision 9"), missed("no")], true),
             ([seen("revision 7"), missed("never")], false),
-            (
-                [seen("revision 7"), Outcome::could_not_look("here", "dark")],
-                false,
-            ),
+            ([seen("revision 7"), Outcome::error("here", "dark")], false),
             ([seen("revision 7"), seen("yes")], false),
         ] {
             assert_eq!(told.says_as_much(&report(other.clone())), same, "{other:?}");

@@ -3,7 +3,7 @@
 
 use std::{fmt::Write, time::Duration};
 
-use engine::view::{LabView, Pace, TaskView};
+use engine::view::{LabView, Progress, TaskView};
 use grade::{Outcome, Report, TaskReport, verdict::CheckReport, verdict::points};
 
 use super::tasks::time_left;
@@ -17,7 +17,7 @@ use crate::{
 pub struct Graded<'a> {
     pub report: &'a Report,
     pub lab: &'a LabView,
-    pub pace: &'a Pace,
+    pub progress: &'a Progress,
     pub page: Page,
 }
 
@@ -101,7 +101,7 @@ impl Graded<'_> {
         let others = tasks.filter(|task| shown.is_none_or(|shown| shown.id != task.id));
         let mut checks = others.flat_map(|task| &task.checks);
         let words = checks.find_map(|check| match &check.outcome {
-            Outcome::CouldNotLook { reason, .. } => Some(format!("could not check: {reason}")),
+            Outcome::Error { reason, .. } => Some(format!("could not check: {reason}")),
             _ => None,
         });
         let first = self.page.paint.yellow("??");
@@ -122,7 +122,7 @@ impl Graded<'_> {
         match self.report.solved() {
             true => score,
             false => {
-                let worked = self.pace.worked.max(Duration::from_secs(60));
+                let worked = self.progress.worked.max(Duration::from_secs(60));
                 format!("{score}\nTime: {}.", time_left(self.lab, worked))
             }
         }
@@ -150,7 +150,7 @@ impl Graded<'_> {
             let paint = self.page.paint;
             let mut more = String::new();
             if let Some(after) = self
-                .pace
+                .progress
                 .solved_after
                 .get(&task.id)
                 .filter(|_| task.solved())
@@ -317,24 +317,24 @@ fn check_report(at: usize, check: &CheckReport, asked: Option<&TaskView>, page: 
         Outcome::Failed {
             found,
             expected,
-            place,
+            location,
         } => {
             let mut lines =
                 vec![page.hang(&format!("    {}  ", paint.red("FAIL")), &deep, &check.name)];
-            let place = place.replace(NODE_PROGRAM, "");
+            let location = location.replace(NODE_PROGRAM, "");
             for (what, words) in [
                 ("found:    ", found.as_str()),
                 ("expected: ", expected),
-                ("where:    ", &place),
+                ("where:    ", &location),
             ] {
                 lines.push(page.hang(&format!("{deep}{what}"), &deep.repeat(2), words));
             }
             lines.join("\n")
         }
-        Outcome::CouldNotLook { reason, place } => page.hang(
+        Outcome::Error { reason, location } => page.hang(
             &format!("    {}    ", paint.yellow("??")),
             &deep,
-            &format!("{}: could not check {place}: {reason}", check.name),
+            &format!("{}: could not check {location}: {reason}", check.name),
         ),
     }
 }
@@ -407,15 +407,15 @@ mod tests {
             for solved in 0..=lab.tasks.len() {
                 let report = grade(&lab, solved);
                 let first = Duration::from_secs(240);
-                let pace = Pace {
+                let progress = Progress {
                     worked: Duration::from_secs(600),
                     solved_after: [(lab.tasks[0].id.clone(), first)].into(),
-                    ..Pace::default()
+                    ..Progress::default()
                 };
                 let graded = Graded {
                     report: &report,
                     lab: &LabView::with_grade(&lab, &report),
-                    pace: &pace,
+                    progress: &progress,
                     page: SMALL,
                 };
                 let text = graded.summary();
@@ -451,12 +451,12 @@ mod tests {
         let lab = load("ha-restore");
         let mut report = grade(&lab, 0);
         for check in &mut report.tasks[2].checks {
-            check.outcome = Outcome::could_not_look("there", "no answer");
+            check.outcome = Outcome::error("there", "no answer");
         }
         let graded = Graded {
             report: &report,
             lab: &LabView::with_grade(&lab, &report),
-            pace: &Pace::default(),
+            progress: &Progress::default(),
             page: SMALL,
         };
         for text in [graded.summary(), graded.farewell()] {
@@ -473,7 +473,7 @@ mod tests {
             let graded = Graded {
                 report: &report,
                 lab: &LabView::with_grade(&lab, &report),
-                pace: &Pace::default(),
+                progress: &Progress::default(),
                 page,
             };
             let leave = "\nLeave this lab with `exit` first.\nNext: `kubedrill start ";

@@ -1,13 +1,13 @@
 //! Renders tasks, hints and grades as text.
 
+mod exam_report;
 mod grades;
 mod hints;
-mod paper;
 mod response;
 mod tasks;
 
+pub use exam_report::{item, paper};
 pub use grades::{Graded, lead_on, report, score};
-pub use paper::{item, paper};
 pub use response::response;
 pub use tasks::Asked;
 

@@ -28,14 +28,14 @@ pub fn response(response: Response, as_json: bool, page: Page) -> Result<Output,
         Response::Grade {
             lab,
             report,
-            pace,
+            progress,
             task,
             save_error,
         } => {
             let graded = Graded {
                 report: &report,
                 lab: &lab,
-                pace: &pace,
+                progress: &progress,
                 page,
             };
             let one = report
@@ -52,13 +52,13 @@ pub fn response(response: Response, as_json: bool, page: Page) -> Result<Output,
         }
         Response::Tasks {
             lab,
-            pace,
+            progress,
             exam,
             selection,
         } => {
             let asked = Asked {
                 lab: &lab,
-                pace,
+                progress,
                 clock: exam.as_ref(),
                 page,
             };
@@ -89,7 +89,7 @@ fn task_status(task: &TaskReport) -> u8 {
     match (task.solved(), task.failed()) {
         (true, _) => status::DONE,
         (_, true) => status::NOT_SOLVED,
-        _ => status::COULD_NOT_LOOK,
+        _ => status::COULD_NOT_CHECK,
     }
 }
 

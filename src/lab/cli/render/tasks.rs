@@ -4,8 +4,8 @@
 use std::{fmt::Write, time::Duration};
 
 use engine::{
-    exam::{ExamView, Place, State, minutes},
-    view::{LabView, Pace, TaskView},
+    exam::{ExamView, LabEntry, LabState, minutes},
+    view::{LabView, Progress, TaskView},
 };
 use grade::verdict::points;
 
@@ -20,7 +20,7 @@ pub const LISTED_LABS: usize = 9;
 /// A lab as presented to the student.
 pub struct Asked<'a> {
     pub lab: &'a LabView,
-    pub pace: Pace,
+    pub progress: Progress,
     /// `None` outside an exam.
     pub clock: Option<&'a ExamView>,
     pub page: Page,
@@ -112,7 +112,7 @@ impl Asked<'_> {
     fn heading(&self) -> String {
         let paint = self.page.paint;
         let time = match self.clock {
-            None => format!(", {}", time_left(self.lab, self.pace.worked)),
+            None => format!(", {}", time_left(self.lab, self.progress.worked)),
             Some(_) => String::new(),
         };
         let about = format!("{} points{time}", self.lab.points());
@@ -138,7 +138,7 @@ impl Asked<'_> {
     /// The tasks that were unsolved at the last check.
     fn open_tasks(&self) -> impl Iterator<Item = &TaskView> {
         let tasks = self.lab.tasks.iter();
-        tasks.filter(|task| !self.pace.solved_after.contains_key(&task.id))
+        tasks.filter(|task| !self.progress.solved_after.contains_key(&task.id))
     }
 
     /// A line about the progress made in an earlier run; empty if no task is solved.
@@ -148,7 +148,7 @@ impl Asked<'_> {
         if solved == 0 {
             return String::new();
         }
-        let (earned, points) = (points(self.pace.earned_hundredths), self.lab.points());
+        let (earned, points) = (points(self.progress.earned_hundredths), self.lab.points());
         format!("\nSo far: {solved} of {all} tasks solved, {earned} of {points} points.")
     }
 
@@ -181,11 +181,11 @@ impl Asked<'_> {
         let width = names.max().unwrap_or(0);
         let any = tasks
             .iter()
-            .any(|task| self.pace.solved_after.contains_key(&task.id));
+            .any(|task| self.progress.solved_after.contains_key(&task.id));
         let mut text = String::new();
         for (at, task) in tasks.iter().enumerate() {
             let noun = if task.points == 1 { "point" } else { "points" };
-            let state = match (any, self.pace.solved_after.contains_key(&task.id)) {
+            let state = match (any, self.progress.solved_after.contains_key(&task.id)) {
                 (false, _) => "",
                 (true, true) => "solved  ",
                 (true, false) => "        ",
@@ -220,7 +220,10 @@ impl Asked<'_> {
             return self.labs();
         };
         let mut words = String::new();
-        for (state, label) in [(State::Skipped, "Skipped"), (State::ToCome, "To come")] {
+        for (state, label) in [
+            (LabState::Skipped, "Skipped"),
+            (LabState::ToCome, "To come"),
+        ] {
             let places = (1..).zip(&clock.labs);
             let places = places.filter(|(_, place)| place.state == state);
             let numbers: Vec<String> = places.map(|(at, _)| format!("{at}")).collect();
@@ -232,21 +235,21 @@ impl Asked<'_> {
             .hang("", "", &(words + "`task all` lists all labs."))
     }
 
-    fn lab_of_exam(&self, at: usize, place: &Place) -> String {
+    fn lab_of_exam(&self, at: usize, place: &LabEntry) -> String {
         let state = match place.state {
-            State::Here => "here",
-            State::Done => "done",
-            State::Skipped => "skipped",
-            State::ToCome => "to come",
+            LabState::Here => "here",
+            LabState::Done => "done",
+            LabState::Skipped => "skipped",
+            LabState::ToCome => "to come",
         };
         let line = format!("{:>3}  {:>2} %  {state:<7}  ", at + 1, place.weight);
         let left = self.page.columns.unwrap_or(usize::MAX);
         let left = left.saturating_sub(line.chars().count());
         let line = format!("{line}{}", gist(&place.title, left));
         match place.state {
-            State::Here => self.page.paint.bold(&line),
-            State::Done => self.page.paint.dim(&line),
-            State::Skipped | State::ToCome => line,
+            LabState::Here => self.page.paint.bold(&line),
+            LabState::Done => self.page.paint.dim(&line),
+            LabState::Skipped | LabState::ToCome => line,
         }
     }
 }
@@ -290,11 +293,16 @@ mod tests {
 
     /// An exam with this many labs.
     fn clock(labs: usize) -> ExamView {
-        let place = |at: usize| Place {
+        let place = |at: usize| LabEntry {
             lab: format!("lab-{at}"),
             title: "A lab whose title is as long as titles are, or a word longer".into(),
             weight: 11,
-            state: [State::Done, State::Here, State::Skipped, State::ToCome][at.min(3)],
+            state: [
+                LabState::Done,
+                LabState::Here,
+                LabState::Skipped,
+                LabState::ToCome,
+            ][at.min(3)],
         };
         ExamView {
             labs: (0..labs).map(place).collect(),
@@ -325,7 +333,7 @@ mod tests {
         {
             let asked = |page| Asked {
                 lab,
-                pace: Pace::default(),
+                progress: Progress::default(),
                 clock,
                 page,
             };
@@ -368,7 +376,7 @@ mod tests {
         lab.tasks[0].text = "One more line of words.\n\n".repeat(30);
         let asked = Asked {
             lab: &lab,
-            pace: Pace::default(),
+            progress: Progress::default(),
             clock: None,
             page: page(80, 24),
         };
@@ -384,10 +392,10 @@ mod tests {
         let lab = labs.iter().find(|lab| lab.id == "ha-restore").expect("it");
         let asked = Asked {
             lab,
-            pace: Pace {
+            progress: Progress {
                 solved_after: [("restore".to_owned(), Duration::ZERO)].into(),
                 earned_hundredths: 400,
-                ..Pace::default()
+                ..Progress::default()
             },
             clock: None,
             page: page(80, 24),
@@ -429,7 +437,7 @@ mod tests {
         let lab = labs.iter().find(|lab| lab.id == "ha-restore").expect("it");
         let asked = Asked {
             lab,
-            pace: Pace::default(),
+            progress: Progress::default(),
             clock: None,
             page: page(80, 24).whole(),
         };

@@ -7,9 +7,9 @@ use std::{
 };
 
 use engine::{
-    Stage,
+    RunningLab,
     isolated_run::TemporaryHome,
-    session::{Engine, Session},
+    session::{BinaryOverrides, Session},
 };
 
 use crate::{
@@ -49,15 +49,15 @@ fn measure(
     let session = Session::at(home, &"bench".parse()?);
     let begun = Instant::now();
     let lab = grade::load(dir, 1)?;
-    let stage = events::with_progress("starting", |on_event| {
-        Stage::prepare(lab, session, Engine::default(), on_event)
+    let running_lab = events::with_progress("starting", |on_event| {
+        RunningLab::prepare(lab, session, BinaryOverrides::default(), on_event)
     })?;
     whole.push(begun.elapsed());
-    ready.push(stage.ready_after);
+    ready.push(running_lab.ready_after);
     let begun = Instant::now();
-    stage.check(&|_| ())?;
+    running_lab.check(&|_| ())?;
     check.push(begun.elapsed());
-    Ok(stage.fabric.stop()?)
+    Ok(running_lab.fabric.stop()?)
 }
 
 /// Times one run of `verify` in a child process.

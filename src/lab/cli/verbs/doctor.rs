@@ -1,7 +1,7 @@
 //! `doctor`: checks whether this machine can run labs.
 
 use engine::{
-    host::{Home, Needs},
+    host::{Home, Requirements},
     tools,
 };
 use lab_format::model::Cluster;
@@ -56,7 +56,7 @@ pub fn run() -> Result<u8, Error> {
     let (mark, words) = limits();
     say(mark, "limits", words);
     let home = Home::of_sessions()?;
-    let needs = Needs::of(Cluster::default());
+    let needs = Requirements::of(Cluster::default());
     match home.fits().and_then(|()| home.has_room(needs)) {
         Ok(()) => say(Mark::Ok, "space", &format!("labs are stored in {home}")),
         Err(lack) => say(Mark::Missing, "space", &lack.to_string()),

@@ -9,15 +9,15 @@ use std::{
 };
 
 use engine::{
-    Stage,
-    control::{Wishes, serving},
-    exam::{self, Clock, Hall, Leave, Sitting, minutes},
+    RunningLab,
+    control::{LabControl, serving},
+    exam::{self, ExamHandle, ExamRun, ExamState, Leave, minutes},
     host::{self, Home},
     reboot,
     session::{Session, seed_or_random},
     view::LabView,
 };
-use grade::{Paper, Report};
+use grade::{ExamReport, Report};
 use lab_format::{Name, Pack};
 
 use super::start::{ago, goes_on};
@@ -27,7 +27,7 @@ use crate::{
     events::{announce, with_progress},
     find, input, interrupt,
     page::Page,
-    progress_line::Looking,
+    progress_line::ProgressLine,
     question,
     render::{self, Asked},
     script_output::ScriptOutput,
@@ -40,7 +40,7 @@ const WELCOME: &str = "Each lab has its own cluster. These commands move you thr
 
 /// An exam, and the terminal or script that takes it.
 struct Candidate {
-    exam: Hall,
+    exam: ExamRun,
     interactive: bool,
     /// `None` at a terminal.
     script: Option<input::Script>,
@@ -78,10 +78,10 @@ pub fn run(args: &Exam) -> Result<u8, Error> {
         return Err(Error::Usage(message));
     }
     let exam = match earlier(args, &pack, &room, interactive)? {
-        Some(sitting) => Hall::resume(pack, sitting)?,
+        Some(state) => ExamRun::resume(pack, state)?,
         None => {
             let given = given(args, &pack)?;
-            Hall::begin(
+            ExamRun::begin(
                 pack,
                 seed_or_random(args.seed)?,
                 given,
@@ -117,11 +117,11 @@ fn earlier(
     pack: &Pack,
     room: &Session,
     interactive: bool,
-) -> Result<Option<Sitting>, Error> {
+) -> Result<Option<ExamState>, Error> {
     if args.again {
         return Ok(None);
     }
-    let Some(sitting) = Sitting::load(room)? else {
+    let Some(state) = ExamState::load(room)? else {
         return match args.resume {
             true => Err(Error::Usage(format!(
                 "the exam `{}` has not been started",
@@ -135,12 +135,12 @@ fn earlier(
             "the exam `{}` was started {} and is unfinished: use --resume to continue or \
              --again to start over",
             pack.id,
-            ago(&sitting.started_at)
+            ago(&state.started_at)
         )));
     }
     let what = format!("the exam `{}`", pack.id);
-    let resumes = args.resume || goes_on(&what, &sitting.started_at)?;
-    Ok(resumes.then_some(sitting))
+    let resumes = args.resume || goes_on(&what, &state.started_at)?;
+    Ok(resumes.then_some(state))
 }
 
 /// The values of `--set LAB.NAME=VALUE`.
@@ -247,17 +247,17 @@ impl Candidate {
         status::NOT_SOLVED
     }
 
-    fn boot(&self, lab: &Name) -> Result<Stage, Error> {
+    fn boot(&self, lab: &Name) -> Result<RunningLab, Error> {
         with_progress("starting", |on_event| self.exam.boot(lab, on_event))
     }
 
     /// Runs one lab until the student leaves it, then grades it.
     fn work_on(&mut self, lab: &Name) -> Result<(Left, Report), Error> {
-        let stage = self.boot(lab)?;
+        let running_lab = self.boot(lab)?;
         let clock = self.exam.enter(lab)?;
         let asked = Asked {
-            lab: &LabView::new(&stage.lab),
-            pace: stage.pace()?,
+            lab: &LabView::new(&running_lab.lab),
+            progress: running_lab.progress()?,
             clock: Some(&clock.view()),
             page: Page::for_stdout(),
         };
@@ -266,28 +266,28 @@ impl Candidate {
         } else {
             print!("\n{}", asked.opening());
         }
-        let wishes = Wishes::exam(clock);
+        let control = LabControl::exam(clock);
         let mut shell = None;
-        let result = serving(&stage, &wishes, || {
-            let Some(clock) = &wishes.clock else {
+        let result = serving(&running_lab, &control, || {
+            let Some(clock) = &control.clock else {
                 return Err(Error::Failed("the exam has no clock".into()));
             };
             // Only now does the socket exist, which a script may use at once.
-            let (child, left) = self.attend(&stage, clock, &mut shell)?;
+            let (child, left) = self.attend(&running_lab, clock, &mut shell)?;
             if left == Left::Time {
                 eprintln!("\r\nTime is up.\r");
             }
             // The exam command blocks until the nodes stop, so its shell changes nothing meanwhile.
-            let report = graded(&stage)?;
-            stage.fabric.stop()?;
+            let report = graded(&running_lab)?;
+            running_lab.fabric.stop()?;
             child.wait().map_err(trouble)?;
             Ok((left, report))
         });
         if let (Err(_), Some(child)) = (&result, &mut shell) {
-            let _ = stage.fabric.stop();
+            let _ = running_lab.fabric.stop();
             let _ = child.wait();
         }
-        if let Some(clock) = &wishes.clock {
+        if let Some(clock) = &control.clock {
             self.exam.keep_confirmations(clock);
         }
         result
@@ -296,40 +296,42 @@ impl Candidate {
     /// Runs the student's shell, and a new one after each reboot, until they leave the lab.
     fn attend<'a>(
         &self,
-        stage: &Stage,
-        clock: &Clock,
+        running_lab: &RunningLab,
+        clock: &ExamHandle,
         shell: &'a mut Option<Child>,
     ) -> Result<(&'a mut Child, Left), Error> {
-        let mut boots = reboot::boots(&stage.fabric)?;
-        let (child, mut output) = self.shell(stage)?;
+        let mut boots = reboot::boots(&running_lab.fabric)?;
+        let (child, mut output) = self.shell(running_lab)?;
         let child = shell.insert(child);
         loop {
             let left = wait(child, clock)?;
             output.drain();
-            if left != Left::Exit || !reboot::reopens(stage, &boots, &announce)? {
+            if left != Left::Exit || !reboot::reopens(running_lab, &boots, &announce)? {
                 // When time is up, the shell is still usable, so the grade can't wait.
                 if left != Left::Time {
-                    reboot::settle(stage, &boots, &announce)?;
+                    reboot::settle(running_lab, &boots, &announce)?;
                 }
                 return Ok((child, left));
             }
-            boots = reboot::boots(&stage.fabric)?;
-            (*child, output) = self.shell(stage)?;
+            boots = reboot::boots(&running_lab.fabric)?;
+            (*child, output) = self.shell(running_lab)?;
         }
     }
 
-    fn shell(&self, stage: &Stage) -> Result<(Child, ScriptOutput), Error> {
-        let node = stage.lab.home_node();
+    fn shell(&self, running_lab: &RunningLab) -> Result<(Child, ScriptOutput), Error> {
+        let node = running_lab.lab.home_node();
         let failed = |source| Error::Io {
             what: "open a shell on",
             path: node.into(),
             source,
         };
         let Some(script) = &self.script else {
-            let shell = stage.fabric.shell(node)?.spawn().map_err(failed)?;
+            let shell = running_lab.fabric.shell(node)?.spawn().map_err(failed)?;
             return Ok((shell, ScriptOutput::default()));
         };
-        let mut command = stage.fabric.command(node, &stage.script_shell())?;
+        let mut command = running_lab
+            .fabric
+            .command(node, &running_lab.script_shell())?;
         script.connect(&mut command).map_err(failed)?;
         // With JSON, standard output is for the grade.
         let output = ScriptOutput::connect(&mut command, self.format == Format::Json);
@@ -341,7 +343,7 @@ impl Candidate {
     fn grade_what_is_open(&mut self) -> Result<(), Error> {
         let mut labs = self.exam.ungraded();
         while let Some(lab) = labs.pop() {
-            match self.boot(&lab).and_then(|stage| graded(&stage)) {
+            match self.boot(&lab).and_then(|running_lab| graded(&running_lab)) {
                 Ok(report) => self.exam.record(&lab, report),
                 Err(error) if self.interactive => {
                     error::show(&error);
@@ -380,7 +382,7 @@ impl Candidate {
         Ok(if paper.passed {
             status::DONE
         } else if paper.unknown() {
-            status::COULD_NOT_LOOK
+            status::COULD_NOT_CHECK
         } else {
             status::NOT_SOLVED
         })
@@ -388,13 +390,13 @@ impl Candidate {
 }
 
 /// Grades a lab of the exam without showing the names of its checks, which would give hints.
-fn graded(stage: &Stage) -> Result<Report, Error> {
-    let line = Looking::on_stderr("checking");
+fn graded(running_lab: &RunningLab) -> Result<Report, Error> {
+    let line = ProgressLine::on_stderr("checking");
     line.at("your work in this lab");
-    stage.check(&|_| ())
+    running_lab.check(&|_| ())
 }
 
-fn print_paper(paper: &Paper, format: Format, page: Page) -> Result<(), Error> {
+fn print_paper(paper: &ExamReport, format: Format, page: Page) -> Result<(), Error> {
     match format {
         Format::Json => {
             let text = serde_json::to_string_pretty(paper)
@@ -444,7 +446,7 @@ fn trouble(source: io::Error) -> Error {
 }
 
 /// Waits until the student leaves the lab or time runs out.
-fn wait(child: &mut Child, clock: &Clock) -> Result<Left, Error> {
+fn wait(child: &mut Child, clock: &ExamHandle) -> Result<Left, Error> {
     loop {
         // An exam command takes precedence over the shell exiting.
         if let Some(word) = clock.left() {

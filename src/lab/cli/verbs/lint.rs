@@ -15,7 +15,7 @@ use super::submissions::{workflow_data, workflow_property};
 use crate::{
     args::{Lint, LintFormat},
     error::{Error, status},
-    find, talk,
+    find, print,
 };
 
 /// How many seeds to try, since some errors appear only with certain values.
@@ -78,7 +78,7 @@ pub fn run(args: &Lint) -> Result<u8, Error> {
         LintFormat::Sarif => pretty(&sarif(&findings))?,
     };
     match args.format {
-        LintFormat::Github => talk::workflow_commands(&text),
+        LintFormat::Github => print::workflow_commands(&text),
         _ => print!("{text}"),
     }
     Ok(if findings.is_empty() {

@@ -3,7 +3,7 @@
 use std::{ffi::OsStr, path::Path};
 
 use engine::{
-    exam::Sitting,
+    exam::ExamState,
     host,
     progress::{self, Attempt, Best, History, Kind},
     session::{Grade, Session},
@@ -187,14 +187,14 @@ fn exam(home: &Path, file: &Path, summary: Option<&Summary>, maps_users: bool) -
         return row;
     };
     let room = Session::for_exam(home, &name);
-    let sitting = Sitting::load(&room).ok().flatten();
-    row.state = match &sitting {
+    let state = ExamState::load(&room).ok().flatten();
+    row.state = match &state {
         _ if room.is_running() => "running",
         Some(_) => "interrupted",
         None => "",
     };
-    row.seed = sitting.as_ref().map(|sitting| sitting.seed);
-    row.started_at = sitting.map(|sitting| sitting.started_at);
+    row.seed = state.as_ref().map(|state| state.seed);
+    row.started_at = state.map(|state| state.started_at);
     row.with(progress::history(home, Kind::Exam, file))
 }
 

@@ -8,10 +8,10 @@ mod images;
 mod lint;
 mod list;
 mod new;
+mod overview;
 mod play;
 mod schema;
 mod shell;
-mod standing;
 mod start;
 mod stop;
 mod submissions;
@@ -25,7 +25,7 @@ use lab_format::Name;
 
 use crate::{args::Verb, error::Error, find};
 
-pub use standing::run as standing;
+pub use overview::run as overview;
 
 /// Runs a command and returns its exit status.
 ///

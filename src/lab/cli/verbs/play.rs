@@ -7,12 +7,12 @@ use std::{
 };
 
 use engine::{
-    Stage,
+    RunningLab,
     error::grade_status,
     host,
     script::{Step, steps},
     session::{Session, seed_or_random},
-    view::{LabView, Pace},
+    view::{LabView, Progress},
 };
 
 use crate::{
@@ -52,14 +52,14 @@ pub fn run(args: &Play) -> Result<u8, Error> {
     }
     // A demonstration is never resumed.
     interrupt::arm(&session, || None)?;
-    let stage = with_progress("starting", |on_event| {
-        Stage::prepare(lab, session.clone(), args.engine.overrides(), on_event)
+    let running_lab = with_progress("starting", |on_event| {
+        RunningLab::prepare(lab, session.clone(), args.engine.overrides(), on_event)
     })?;
     let page = Page::for_stdout();
     let paint = page.paint;
     let asked = Asked {
-        lab: &LabView::new(&stage.lab),
-        pace: Pace::default(),
+        lab: &LabView::new(&running_lab.lab),
+        progress: Progress::default(),
         clock: None,
         page: page.whole(),
     };
@@ -68,31 +68,36 @@ pub fn run(args: &Play) -> Result<u8, Error> {
     let begin = format!("{}\n{heading}\n\n", asked.assignment());
     let played = screen
         .show(begin.as_bytes())
-        .and_then(|()| perform(&stage, &steps, &mut screen, paint));
+        .and_then(|()| perform(&running_lab, &steps, &mut screen, paint));
     played.map_err(|source| Error::Io {
         what: "run the solution on",
-        path: stage.lab.home_node().into(),
+        path: running_lab.lab.home_node().into(),
         source,
     })?;
-    let report = with_progress("checking", |on_event| stage.check(on_event))?;
+    let report = with_progress("checking", |on_event| running_lab.check(on_event))?;
     let text = render::report(
         &report,
-        Some(&LabView::with_grade(&stage.lab, &report)),
+        Some(&LabView::with_grade(&running_lab.lab, &report)),
         page.whole(),
     );
     // The reader may be gone.
     let _ = screen.show(text.as_bytes());
-    stage.fabric.stop()?;
-    drop(stage);
+    running_lab.fabric.stop()?;
+    drop(running_lab);
     super::stop::remove(&session)?;
     Ok(grade_status(&report))
 }
 
-fn perform(stage: &Stage, steps: &[Step], screen: &mut Screen, paint: Paint) -> io::Result<()> {
-    let home = stage.lab.home_node();
-    let mut shell = stage
+fn perform(
+    running_lab: &RunningLab,
+    steps: &[Step],
+    screen: &mut Screen,
+    paint: Paint,
+) -> io::Result<()> {
+    let home = running_lab.lab.home_node();
+    let mut shell = running_lab
         .fabric
-        .command(home, &stage.script_shell())
+        .command(home, &running_lab.script_shell())
         .map_err(io::Error::other)?
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())

@@ -1,7 +1,7 @@
 //! `schema`: prints JSON schemas for lab files, packs and reports.
 
 use engine::submissions::Graded;
-use grade::{Paper, Report};
+use grade::{ExamReport, Report};
 
 use crate::{
     args::{Described, Schema},
@@ -13,7 +13,7 @@ pub fn run(args: &Schema) -> Result<u8, Error> {
         Described::Lab => grade::FORMAT.schema().clone(),
         Described::Pack => lab_format::pack::schema(),
         Described::Report => schemars::schema_for!(Report).to_value(),
-        Described::Exam => schemars::schema_for!(Paper).to_value(),
+        Described::Exam => schemars::schema_for!(ExamReport).to_value(),
         Described::Grade => schemars::schema_for!(Vec<Graded>).to_value(),
         Described::Reference => {
             print!("{}", lab_format::reference::page(&grade::FORMAT));

@@ -9,15 +9,15 @@ use std::{
 };
 
 use engine::{
-    Stage,
-    control::{Wishes, serving},
+    RunningLab,
+    control::{LabControl, serving},
     error::grade_status,
     host,
     limits::{self, Exceeded},
     reboot,
     session::{self, Session, seed_or_random},
     tools,
-    view::{LabView, Pace},
+    view::{LabView, Progress},
 };
 use grade::Report;
 use lab_format::{Name, standard};
@@ -29,10 +29,9 @@ use crate::{
     events::{announce, with_progress},
     find, input, interrupt,
     page::Page,
-    question,
+    print, question,
     render::{self, Asked, Graded},
     script_output::{Filtered, ScriptOutput},
-    talk,
 };
 
 pub fn run(args: Start) -> Result<u8, Error> {
@@ -53,36 +52,36 @@ pub fn run(args: Start) -> Result<u8, Error> {
         let advice = missing.advice();
         eprintln!("Nodes use the tools on this machine, which is missing {advice}.");
     }
-    let mut stage = if wants_resume(&args, &session, interactive)? {
+    let mut running_lab = if wants_resume(&args, &session, interactive)? {
         require_same_lab(&session, &dir)?;
-        Stage::resume(session.clone(), &announce)?
+        RunningLab::resume(session.clone(), &announce)?
     } else {
         let seed = seed_or_random(args.seed)?;
         let given = args.given.iter().cloned().collect();
         let lab = grade::load_with(&dir, seed, &given)?;
         with_progress("starting", |on_event| {
-            Stage::prepare(lab, session.clone(), args.engine.overrides(), on_event)
+            RunningLab::prepare(lab, session.clone(), args.engine.overrides(), on_event)
         })?
     };
     if !interactive {
-        return batch(&stage, &args);
+        return batch(&running_lab, &args);
     }
-    let wishes = loop {
-        greet(&stage)?;
-        let wishes = Wishes::default();
-        attend(&stage, &wishes)?;
-        if wishes.stop.load(Ordering::SeqCst) {
-            drop(stage);
+    let control = loop {
+        greet(&running_lab)?;
+        let control = LabControl::default();
+        attend(&running_lab, &control)?;
+        if control.stop.load(Ordering::SeqCst) {
+            drop(running_lab);
             // The cursor is still on the prompt's line.
             eprintln!("\nThis lab was stopped from another terminal.");
             return super::stop::remove(&session);
         }
-        if !wishes.reset.load(Ordering::SeqCst) {
-            break wishes;
+        if !control.reset.load(Ordering::SeqCst) {
+            break control;
         }
-        stage = with_progress("starting", |on_event| stage.reset(on_event))?;
+        running_lab = with_progress("starting", |on_event| running_lab.reset(on_event))?;
     };
-    farewell(&stage, &wishes)
+    farewell(&running_lab, &control)
 }
 
 /// Refuses to resume the run of another lab with the same name as the one in `dir`.
@@ -161,16 +160,16 @@ pub(super) fn ago(moment: &str) -> String {
     format!("{number} {unit}{plural} ago")
 }
 
-fn greet(stage: &Stage) -> Result<(), Error> {
+fn greet(running_lab: &RunningLab) -> Result<(), Error> {
     eprintln!(
         "Ready after {:.2} s. You are root on {}. Seed {}.\n",
-        stage.took.as_secs_f64(),
-        stage.lab.home_node(),
-        stage.lab.seed
+        running_lab.took.as_secs_f64(),
+        running_lab.lab.home_node(),
+        running_lab.lab.seed
     );
     let asked = Asked {
-        lab: &LabView::new(&stage.lab),
-        pace: stage.pace()?,
+        lab: &LabView::new(&running_lab.lab),
+        progress: running_lab.progress()?,
         clock: None,
         page: Page::for_stdout(),
     };
@@ -179,29 +178,29 @@ fn greet(stage: &Stage) -> Result<(), Error> {
 }
 
 /// Runs the student's shell and serves its lab commands.
-fn attend(stage: &Stage, wishes: &Wishes) -> Result<(), Error> {
-    serving(stage, wishes, || {
+fn attend(running_lab: &RunningLab, control: &LabControl) -> Result<(), Error> {
+    serving(running_lab, control, || {
         loop {
-            let boots = reboot::boots(&stage.fabric)?;
-            let mut shell = stage.fabric.shell(stage.lab.home_node())?;
+            let boots = reboot::boots(&running_lab.fabric)?;
+            let mut shell = running_lab.fabric.shell(running_lab.lab.home_node())?;
             let mut child = shell.spawn().map_err(|source| Error::Io {
                 what: "open a shell on",
-                path: stage.lab.home_node().into(),
+                path: running_lab.lab.home_node().into(),
                 source,
             })?;
-            wait(&mut child, wishes, &stage.fabric)?;
-            if wishes.any() {
+            wait(&mut child, control, &running_lab.fabric)?;
+            if control.any() {
                 return Ok(());
             }
-            if !reboot::reopens(stage, &boots, &announce)? {
-                return reboot::settle(stage, &boots, &announce);
+            if !reboot::reopens(running_lab, &boots, &announce)? {
+                return reboot::settle(running_lab, &boots, &announce);
             }
         }
     })
 }
 
 /// Waits for the shell to exit, or ends it when another terminal resets or stops the lab.
-fn wait(child: &mut Child, wishes: &Wishes, fabric: &Fabric) -> Result<(), Error> {
+fn wait(child: &mut Child, control: &LabControl, fabric: &Fabric) -> Result<(), Error> {
     let trouble = |source| Error::Io {
         what: "wait for",
         path: "the shell".into(),
@@ -211,7 +210,7 @@ fn wait(child: &mut Child, wishes: &Wishes, fabric: &Fabric) -> Result<(), Error
         if child.try_wait().map_err(trouble)?.is_some() {
             return Ok(());
         }
-        if wishes.any() {
+        if control.any() {
             // An interactive shell ignores SIGTERM. Stopping its node ends it and restores the
             // terminal.
             fabric.stop()?;
@@ -223,12 +222,12 @@ fn wait(child: &mut Child, wishes: &Wishes, fabric: &Fabric) -> Result<(), Error
 }
 
 /// Grades the lab on exit. Omits the details if the last `check` showed the same.
-fn farewell(stage: &Stage, wishes: &Wishes) -> Result<u8, Error> {
-    let report = with_progress("checking", |on_event| stage.check(on_event));
+fn farewell(running_lab: &RunningLab, control: &LabControl) -> Result<u8, Error> {
+    let report = with_progress("checking", |on_event| running_lab.check(on_event));
     let words = format!(
         "The nodes are switched off. `kubedrill start {0}` picks up where you left off, \
          `kubedrill stop {0}` deletes the lab.",
-        stage.session.name
+        running_lab.session.name
     );
     let page = Page::for_stdout();
     let words = page.hang("", "", &words);
@@ -241,9 +240,9 @@ fn farewell(stage: &Stage, wishes: &Wishes) -> Result<u8, Error> {
             return Ok(error.status());
         }
     };
-    let pace = remember(stage, &report);
-    let lab = LabView::with_grade(&stage.lab, &report);
-    if wishes.was_told(&report) {
+    let progress = remember(running_lab, &report);
+    let lab = LabView::with_grade(&running_lab.lab, &report);
+    if control.was_shown(&report) {
         println!(
             "No change since your last `check`. {}",
             render::score(&report, page)
@@ -257,7 +256,7 @@ fn farewell(stage: &Stage, wishes: &Wishes) -> Result<u8, Error> {
         let graded = Graded {
             report: &report,
             lab: &lab,
-            pace: &pace,
+            progress: &progress,
             page: page.less(words.lines().count() + 1),
         };
         print!("{}", graded.farewell());
@@ -267,22 +266,22 @@ fn farewell(stage: &Stage, wishes: &Wishes) -> Result<u8, Error> {
 }
 
 /// Saves a grade. A failure is only reported, so that the grade is still shown.
-fn remember(stage: &Stage, report: &Report) -> Pace {
-    stage.remember(report).unwrap_or_else(|error| {
+fn remember(running_lab: &RunningLab, report: &Report) -> Progress {
+    running_lab.remember(report).unwrap_or_else(|error| {
         error::show(&error);
-        Pace::default()
+        Progress::default()
     })
 }
 
 /// Runs standard input as a script, then prints the grade.
-fn batch(stage: &Stage, args: &Start) -> Result<u8, Error> {
-    eprintln!("Ready after {:.2} s.", stage.took.as_secs_f64());
-    let mut command = stage
+fn batch(running_lab: &RunningLab, args: &Start) -> Result<u8, Error> {
+    eprintln!("Ready after {:.2} s.", running_lab.took.as_secs_f64());
+    let mut command = running_lab
         .fabric
-        .command(stage.lab.home_node(), &stage.script_shell())?;
+        .command(running_lab.lab.home_node(), &running_lab.script_shell())?;
     let failed = |source| Error::Io {
         what: "run the script on",
-        path: stage.lab.home_node().into(),
+        path: running_lab.lab.home_node().into(),
         source,
     };
     let script = input::Script::from_stdin().map_err(failed)?;
@@ -290,11 +289,11 @@ fn batch(stage: &Stage, args: &Start) -> Result<u8, Error> {
     // With JSON, standard output is for the grade.
     let output =
         ScriptOutput::connect(&mut command, args.format == Format::Json).map_err(failed)?;
-    let boots = reboot::boots(&stage.fabric)?;
-    let wishes = Wishes::script();
-    let is_stopped = || wishes.stop.load(Ordering::SeqCst);
-    let (ended, exceeded) = serving(stage, &wishes, || {
-        let files = stage.session.fabric_dir();
+    let boots = reboot::boots(&running_lab.fabric)?;
+    let control = LabControl::script();
+    let is_stopped = || control.stop.load(Ordering::SeqCst);
+    let (ended, exceeded) = serving(running_lab, &control, || {
+        let files = running_lab.session.fabric_dir();
         let run = limits::run(
             &mut command,
             &args.limits.into(),
@@ -307,53 +306,60 @@ fn batch(stage: &Stage, args: &Start) -> Result<u8, Error> {
     output.drain();
     let report = match exceeded {
         Some(Exceeded::Stopped) => {
-            stage.fabric.stop()?;
-            stage.session.remove()?;
+            running_lab.fabric.stop()?;
+            running_lab.session.remove()?;
             let message = "another terminal stopped the lab; nothing was graded";
             return Err(Error::Usage(message.into()));
         }
         Some(exceeded) if exceeded.ends_the_nodes() => {
-            stage.fabric.stop()?;
+            running_lab.fabric.stop()?;
             eprintln!("Limit exceeded: {exceeded}. The nodes were stopped; nothing was graded.");
-            grade::lost(&stage.lab, &exceeded.to_string())
+            grade::lost(&running_lab.lab, &exceeded.to_string())
         }
         Some(exceeded) => {
             eprintln!("Limit exceeded: {exceeded}. Grading the current state.");
             Report {
                 remark: format!("{exceeded}; the state at that point was graded"),
-                ..stage.check(&|_| ())?
+                ..running_lab.check(&|_| ())?
             }
         }
         None => {
-            if reboot::follow(&stage.fabric, &boots, stage.lab.home_node(), &announce).is_some() {
+            if reboot::follow(
+                &running_lab.fabric,
+                &boots,
+                running_lab.lab.home_node(),
+                &announce,
+            )
+            .is_some()
+            {
                 eprintln!("That ended the script.");
             } else if !ended.success() {
                 eprintln!("The script failed ({ended}).");
             }
-            reboot::settle(stage, &boots, &announce)?;
-            stage.check(&|_| ())?
+            reboot::settle(running_lab, &boots, &announce)?;
+            running_lab.check(&|_| ())?
         }
     };
-    remember(stage, &report);
+    remember(running_lab, &report);
     let text = match args.format {
         Format::Json => render::json(&report)?,
         // Print the full report, since there is no shell in which to ask for more.
         Format::Text => render::report(
             &report,
-            Some(&LabView::with_grade(&stage.lab, &report)),
+            Some(&LabView::with_grade(&running_lab.lab, &report)),
             Page::for_stdout(),
         ),
     };
     io::stdout()
-        .write_all(talk::printable(&text, Page::for_stdout().paint).as_bytes())
+        .write_all(print::printable(&text, Page::for_stdout().paint).as_bytes())
         .map_err(|source| Error::Io {
             what: "write to",
             path: "standard output".into(),
             source,
         })?;
     if args.discard {
-        stage.fabric.stop()?;
-        stage.session.remove()?;
+        running_lab.fabric.stop()?;
+        running_lab.session.remove()?;
     }
     Ok(grade_status(&report))
 }

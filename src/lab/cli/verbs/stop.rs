@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// How long to wait for the lab's process to release the session.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 pub fn run(args: &Which) -> Result<u8, Error> {
     let session = match &args.lab {
@@ -40,7 +40,7 @@ pub fn run(args: &Which) -> Result<u8, Error> {
         client::ask_running(&session, &Request::Stop, false)?;
         let begun = Instant::now();
         while session.is_running() {
-            if begun.elapsed() > PATIENCE {
+            if begun.elapsed() > TIMEOUT {
                 let message = format!("timed out waiting for the lab `{}` to stop", session.name);
                 return Err(Error::Failed(message));
             }

@@ -14,7 +14,7 @@ use crate::{
     error::{Error, status},
     find,
     page::Page,
-    render, talk,
+    print, render,
 };
 
 pub fn run(args: &Grade) -> Result<u8, Error> {
@@ -84,7 +84,7 @@ fn print(graded: &[Graded], format: GradeFormat) -> Result<(), Error> {
         GradeFormat::Text => graded.iter().map(for_people).collect(),
     };
     match format {
-        GradeFormat::Github => talk::workflow_commands(&text),
+        GradeFormat::Github => print::workflow_commands(&text),
         _ => print!("{text}"),
     }
     Ok(())
@@ -262,12 +262,7 @@ mod tests {
                 0,
                 vec![check(Outcome::failed("here", "no", "yes"))],
             ),
-            TaskReport::new(
-                "dark",
-                3,
-                0,
-                vec![check(Outcome::could_not_look("there", "night"))],
-            ),
+            TaskReport::new("dark", 3, 0, vec![check(Outcome::error("there", "night"))]),
         ];
         let provenance = Provenance {
             source: "built-in".into(),
@@ -333,6 +328,6 @@ mod tests {
              there: night\n"
         );
         assert_eq!(summary(&graded()), "1 of 6 points, unsolved: bad, dark");
-        assert_eq!(graded().status(), status::COULD_NOT_LOOK);
+        assert_eq!(graded().status(), status::COULD_NOT_CHECK);
     }
 }

@@ -1,7 +1,7 @@
 //! `verify`: tests that a lab grades correctly.
 
 use engine::{
-    proof::{self, Coverage, LEFT_OUT, Optional, Proof, ProofEvent, ProofRequest, Proofs},
+    proof::{self, CaseResult, Coverage, LEFT_OUT, Optional, ProofEvent, ProofRequest, Proofs},
     session::seed_or_random,
 };
 
@@ -59,7 +59,7 @@ fn request(args: &Verify) -> Result<ProofRequest, Error> {
     Ok(request)
 }
 
-fn show(proof: &Proof, format: Format) {
+fn show(proof: &CaseResult, format: Format) {
     let verdict = if proof.holds { "ok  " } else { "FAIL" };
     let line = format!(
         "{verdict}  {}  {} ({} points, {:.1} s)",
@@ -79,8 +79,8 @@ fn show(proof: &Proof, format: Format) {
 }
 
 /// Prints how many incomplete solutions lost points, and lists the optional commands.
-fn tell_incomplete(proofs: &[Proof], optional: &[Optional]) {
-    let tried: Vec<&Proof> = proofs
+fn tell_incomplete(proofs: &[CaseResult], optional: &[Optional]) {
+    let tried: Vec<&CaseResult> = proofs
         .iter()
         .filter(|proof| proof.scenario.contains(LEFT_OUT))
         .collect();

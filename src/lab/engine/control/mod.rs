@@ -15,12 +15,12 @@ use std::{
 
 use grade::Report;
 use serde::{Deserialize, Serialize};
-pub use server::{Wishes, serving};
+pub use server::{LabControl, serving};
 
 use crate::{
     Event, OnEvent,
     exam::{ExamCommand, ExamView},
-    view::{HintStatus, HintView, LabView, Pace},
+    view::{HintStatus, HintView, LabView, Progress},
 };
 
 /// A lab command. A task is given by its id or its number.
@@ -49,7 +49,7 @@ pub enum Response {
     Grade {
         lab: LabView,
         report: Box<Report>,
-        pace: Pace,
+        progress: Progress,
         /// The id of the task that was asked for, if any.
         task: Option<String>,
         /// Why the grade could not be saved, if so.
@@ -57,7 +57,7 @@ pub enum Response {
     },
     Tasks {
         lab: LabView,
-        pace: Pace,
+        progress: Progress,
         /// `None` outside an exam.
         exam: Option<ExamView>,
         selection: Selection,

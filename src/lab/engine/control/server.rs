@@ -24,8 +24,8 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 
 use super::{Message, Reply, Request, Response, Selection, with_short_path, write_line};
 use crate::{
-    Error, OnEvent, Stage,
-    exam::{Clock, Said},
+    Error, OnEvent, RunningLab,
+    exam::{CommandOutcome, ExamHandle},
     host::PARENT,
     view::{HintStatus, HintView, LabView},
 };
@@ -35,20 +35,20 @@ const CLIENT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// State shared between the request handler and the thread that runs the lab.
 #[derive(Debug, Default)]
-pub struct Wishes {
+pub struct LabControl {
     pub reset: AtomicBool,
     pub stop: AtomicBool,
     /// Whether the lab is running a script, which can't start over.
     is_script: bool,
     /// `None` outside an exam.
-    pub clock: Option<Clock>,
+    pub clock: Option<ExamHandle>,
     /// The report from the last `check` of the whole lab, if any.
     told: Mutex<Option<Report>>,
 }
 
-impl Wishes {
+impl LabControl {
     /// The state for a lab in an exam.
-    pub fn exam(clock: Clock) -> Self {
+    pub fn exam(clock: ExamHandle) -> Self {
         Self {
             clock: Some(clock),
             ..Self::default()
@@ -64,7 +64,7 @@ impl Wishes {
     }
 
     /// Whether `report` has nothing new compared with the last `check`.
-    pub fn was_told(&self, report: &Report) -> bool {
+    pub fn was_shown(&self, report: &Report) -> bool {
         let told = self.told.lock();
         told.is_ok_and(|told| told.as_ref().is_some_and(|told| told.says_as_much(report)))
     }
@@ -80,11 +80,11 @@ impl Wishes {
 /// # Errors
 /// The socket can't be created, or `work` fails.
 pub fn serving<T>(
-    stage: &Stage,
-    wishes: &Wishes,
+    running_lab: &RunningLab,
+    control: &LabControl,
     work: impl FnOnce() -> Result<T, Error>,
 ) -> Result<T, Error> {
-    let socket = stage.session.socket();
+    let socket = running_lab.session.socket();
     let opened = listen(&socket).and_then(|listener| Ok((listener, io::pipe()?)));
     let (listener, (done, working)) = opened.map_err(|source| Error::Io {
         what: "listen on",
@@ -93,7 +93,7 @@ pub fn serving<T>(
     })?;
     // The nodes die with the thread that spawned them, so `work` stays on this thread.
     std::thread::scope(|scope| {
-        scope.spawn(|| serve(&listener, stage, wishes, &done));
+        scope.spawn(|| serve(&listener, running_lab, control, &done));
         let _working = working;
         work()
     })
@@ -110,7 +110,12 @@ fn listen(socket: &Path) -> io::Result<UnixListener> {
 }
 
 /// Serves requests until the other end of `done` is closed. An error ends only its own connection.
-fn serve(listener: &UnixListener, stage: &Stage, wishes: &Wishes, done: &io::PipeReader) {
+fn serve(
+    listener: &UnixListener,
+    running_lab: &RunningLab,
+    control: &LabControl,
+    done: &io::PipeReader,
+) {
     loop {
         let mut ends =
             [done.as_fd(), listener.as_fd()].map(|fd| PollFd::new(fd, PollFlags::POLLIN));
@@ -119,7 +124,7 @@ fn serve(listener: &UnixListener, stage: &Stage, wishes: &Wishes, done: &io::Pip
         }
         match listener.accept() {
             Ok((stream, _)) => {
-                if let Err(error) = answer(&stream, stage, wishes) {
+                if let Err(error) = answer(&stream, running_lab, control) {
                     tracing::debug!(%error, "a client's connection failed");
                 }
             }
@@ -129,7 +134,7 @@ fn serve(listener: &UnixListener, stage: &Stage, wishes: &Wishes, done: &io::Pip
     }
 }
 
-fn answer(stream: &UnixStream, stage: &Stage, wishes: &Wishes) -> io::Result<()> {
+fn answer(stream: &UnixStream, running_lab: &RunningLab, control: &LabControl) -> io::Result<()> {
     stream.set_nonblocking(false)?;
     stream.set_read_timeout(Some(CLIENT_TIMEOUT))?;
     stream.set_write_timeout(Some(CLIENT_TIMEOUT))?;
@@ -139,9 +144,9 @@ fn answer(stream: &UnixStream, stage: &Stage, wishes: &Wishes) -> io::Result<()>
     tracing::debug!(?request, "received");
     // The client may have disconnected.
     let on_event = |event| drop(write_line(stream, &Message::Event(event)));
-    let response = match &wishes.clock {
-        Some(clock) => respond_in_exam(request, stage, clock),
-        None => respond(request, stage, wishes, &on_event),
+    let response = match &control.clock {
+        Some(clock) => respond_in_exam(request, running_lab, clock),
+        None => respond(request, running_lab, control, &on_event),
     };
     let reply = Reply {
         response: response.unwrap_or_else(|error| Response::Error {
@@ -155,25 +160,25 @@ fn answer(stream: &UnixStream, stage: &Stage, wishes: &Wishes) -> io::Result<()>
 
 fn respond(
     request: Request,
-    stage: &Stage,
-    wishes: &Wishes,
+    running_lab: &RunningLab,
+    control: &LabControl,
     on_event: OnEvent<'_>,
 ) -> Result<Response, Error> {
     let refuse = |message: &str| Err(Error::Usage(message.into()));
     match request {
-        Request::Check(task) => check(task.as_deref(), stage, wishes, on_event),
-        Request::Task(task) => tasks(task.as_deref(), stage, None),
-        Request::Hint(task) => hint(task.as_deref(), stage),
+        Request::Check(task) => check(task.as_deref(), running_lab, control, on_event),
+        Request::Task(task) => tasks(task.as_deref(), running_lab, None),
+        Request::Hint(task) => hint(task.as_deref(), running_lab),
         Request::Mode => Ok(Response::Mode { is_exam: false }),
         Request::Leave { command, .. } => refuse(&format!(
             "`{}` works only in an exam; use `exit` to leave and grade this lab",
             command.name()
         )),
-        Request::Reset if wishes.is_script => {
+        Request::Reset if control.is_script => {
             refuse("this lab is running a script and can't start over; `kubedrill stop` stops it")
         }
         Request::Reset => {
-            wishes.reset.store(true, Ordering::SeqCst);
+            control.reset.store(true, Ordering::SeqCst);
             Ok(Response::Resetting)
         }
         // Otherwise a submission could turn its failure into "no grade".
@@ -181,21 +186,25 @@ fn respond(
             refuse("this lab is being graded and can't be stopped")
         }
         Request::Stop => {
-            wishes.stop.store(true, Ordering::SeqCst);
+            control.stop.store(true, Ordering::SeqCst);
             Ok(Response::Accepted)
         }
     }
 }
 
 /// An exam has no `check` and no `hint`.
-fn respond_in_exam(request: Request, stage: &Stage, clock: &Clock) -> Result<Response, Error> {
+fn respond_in_exam(
+    request: Request,
+    running_lab: &RunningLab,
+    clock: &ExamHandle,
+) -> Result<Response, Error> {
     let name = match request {
-        Request::Task(task) => return tasks(task.as_deref(), stage, Some(clock)),
+        Request::Task(task) => return tasks(task.as_deref(), running_lab, Some(clock)),
         Request::Mode => return Ok(Response::Mode { is_exam: true }),
         Request::Leave { command, can_ask } => {
             return Ok(match clock.take(&command, can_ask)? {
-                Said::Leaves(_) => Response::Accepted,
-                Said::Asks(question) => Response::Confirm(question),
+                CommandOutcome::Leaves(_) => Response::Accepted,
+                CommandOutcome::Asks(question) => Response::Confirm(question),
             });
         }
         Request::Check(_) => "check",
@@ -211,23 +220,25 @@ fn respond_in_exam(request: Request, stage: &Stage, clock: &Clock) -> Result<Res
 
 fn check(
     wanted: Option<&str>,
-    stage: &Stage,
-    wishes: &Wishes,
+    running_lab: &RunningLab,
+    control: &LabControl,
     on_event: OnEvent<'_>,
 ) -> Result<Response, Error> {
-    let task = wanted.map(|wanted| find(&stage.lab, wanted)).transpose()?;
-    let report = stage.check(on_event)?;
+    let task = wanted
+        .map(|wanted| find(&running_lab.lab, wanted))
+        .transpose()?;
+    let report = running_lab.check(on_event)?;
     // Show the grade even if it can't be saved.
-    let pace = stage.remember(&report);
-    if let (None, Ok(mut told)) = (task, wishes.told.lock()) {
+    let progress = running_lab.remember(&report);
+    if let (None, Ok(mut told)) = (task, control.told.lock()) {
         *told = Some(report.clone());
     }
     Ok(Response::Grade {
-        lab: LabView::with_grade(&stage.lab, &report),
+        lab: LabView::with_grade(&running_lab.lab, &report),
         report: Box::new(report),
         task: task.map(|task| task.id.clone()),
-        save_error: pace.as_ref().err().map(Error::to_string),
-        pace: pace.unwrap_or_default(),
+        save_error: progress.as_ref().err().map(Error::to_string),
+        progress: progress.unwrap_or_default(),
     })
 }
 
@@ -256,9 +267,13 @@ fn find<'a>(lab: &'a Lab, wanted: &str) -> Result<&'a Task, Error> {
 }
 
 /// Answers `task`: an overview, one task, `all`, or the `review` of a lab that is solved.
-fn tasks(wanted: Option<&str>, stage: &Stage, clock: Option<&Clock>) -> Result<Response, Error> {
-    let (lab, pace) = (&stage.lab, stage.pace()?);
-    let is_solved = |task: &Task| pace.solved_after.contains_key(&task.id);
+fn tasks(
+    wanted: Option<&str>,
+    running_lab: &RunningLab,
+    clock: Option<&ExamHandle>,
+) -> Result<Response, Error> {
+    let (lab, progress) = (&running_lab.lab, running_lab.progress()?);
+    let is_solved = |task: &Task| progress.solved_after.contains_key(&task.id);
     let selection = match wanted.map(|wanted| (wanted, find(lab, wanted))) {
         None => Selection::Overview,
         Some((_, Ok(task))) => Selection::Task(
@@ -279,22 +294,22 @@ fn tasks(wanted: Option<&str>, stage: &Stage, clock: Option<&Clock>) -> Result<R
     };
     Ok(Response::Tasks {
         lab: LabView::new(lab),
-        pace,
-        exam: clock.map(Clock::view),
+        progress,
+        exam: clock.map(ExamHandle::view),
         selection,
     })
 }
 
-fn hint(wanted: Option<&str>, stage: &Stage) -> Result<Response, Error> {
-    let mut record = stage.session.load()?;
+fn hint(wanted: Option<&str>, running_lab: &RunningLab) -> Result<Response, Error> {
+    let mut record = running_lab.session.load()?;
     let Some(wanted) = wanted else {
         let status =
             |task: &Task| HintStatus::new(task, record.hints.get(&task.id).copied().unwrap_or(0));
         return Ok(Response::Hints(
-            stage.lab.tasks.iter().map(status).collect(),
+            running_lab.lab.tasks.iter().map(status).collect(),
         ));
     };
-    let task = find(&stage.lab, wanted)?;
+    let task = find(&running_lab.lab, wanted)?;
     let taken = record.hints.entry(task.id.clone()).or_insert(0);
     // The last hint can be read again at no further cost.
     let is_new = *taken < task.hints.len();
@@ -304,6 +319,6 @@ fn hint(wanted: Option<&str>, stage: &Stage) -> Result<Response, Error> {
         cost_percent: is_new.then_some(hint.cost),
     });
     let status = HintStatus::new(task, *taken);
-    stage.session.save(&record)?;
+    running_lab.session.save(&record)?;
     Ok(Response::Hint(status, hint))
 }

@@ -14,9 +14,9 @@ use crate::Error;
 
 /// The state of the exam that the current lab belongs to.
 #[derive(Debug)]
-pub struct Clock {
+pub struct ExamHandle {
     /// All labs, in the pack's order.
-    labs: Vec<Place>,
+    labs: Vec<LabEntry>,
     /// The index of the current lab.
     here: usize,
     ends: Instant,
@@ -29,7 +29,7 @@ pub struct Clock {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct ExamView {
     /// All labs, in the pack's order.
-    pub labs: Vec<Place>,
+    pub labs: Vec<LabEntry>,
     /// The index of the current lab.
     pub here: usize,
     pub time_left: Duration,
@@ -37,16 +37,16 @@ pub struct ExamView {
 
 /// What the student sees of one lab in the exam.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Place {
+pub struct LabEntry {
     pub lab: String,
     pub title: String,
     /// Percent of the exam.
     pub weight: u32,
-    pub state: State,
+    pub state: LabState,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum State {
+pub enum LabState {
     Here,
     Done,
     Skipped,
@@ -65,7 +65,7 @@ pub enum Leave {
 
 /// The outcome of an exam command.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Said {
+pub enum CommandOutcome {
     Leaves(Leave),
     /// The student must confirm first.
     Asks(String),
@@ -93,8 +93,8 @@ impl ExamCommand {
     }
 }
 
-impl Clock {
-    pub fn new(labs: Vec<Place>, here: usize, ends: Instant, warned: bool) -> Self {
+impl ExamHandle {
+    pub fn new(labs: Vec<LabEntry>, here: usize, ends: Instant, warned: bool) -> Self {
         Self {
             labs,
             here,
@@ -130,20 +130,20 @@ impl Clock {
     ///
     /// # Errors
     /// There is no such lab to go to.
-    pub fn take(&self, command: &ExamCommand, can_ask: bool) -> Result<Said, Error> {
-        let said = self.understand(command, can_ask)?;
-        if let (Said::Leaves(leave), Ok(mut wish)) = (&said, self.leave.lock()) {
+    pub fn take(&self, command: &ExamCommand, can_ask: bool) -> Result<CommandOutcome, Error> {
+        let said = self.resolve(command, can_ask)?;
+        if let (CommandOutcome::Leaves(leave), Ok(mut wish)) = (&said, self.leave.lock()) {
             *wish = Some(*leave);
         }
         Ok(said)
     }
 
-    fn understand(&self, command: &ExamCommand, can_ask: bool) -> Result<Said, Error> {
-        let open = self.count(State::Skipped) + self.count(State::ToCome);
+    fn resolve(&self, command: &ExamCommand, can_ask: bool) -> Result<CommandOutcome, Error> {
+        let open = self.count(LabState::Skipped) + self.count(LabState::ToCome);
         let can_ask = can_ask && open > 0 && !self.time_left().is_zero();
         let leave = match command {
             ExamCommand::Next if can_ask && !self.is_warned() => {
-                return Ok(Said::Asks(
+                return Ok(CommandOutcome::Asks(
                     "`next` finishes this lab for good; use `skip` to come back to it later. \
                      You won't be asked again. Finish this lab?"
                         .into(),
@@ -160,13 +160,13 @@ impl Clock {
             }
             ExamCommand::Skip => Leave::Skip,
             ExamCommand::Goto(lab) => self.find(lab.as_deref())?,
-            ExamCommand::Finish if can_ask => return Ok(Said::Asks(self.what_is_open())),
+            ExamCommand::Finish if can_ask => return Ok(CommandOutcome::Asks(self.what_is_open())),
             ExamCommand::Finish => Leave::Finish,
         };
-        Ok(Said::Leaves(leave))
+        Ok(CommandOutcome::Leaves(leave))
     }
 
-    fn count(&self, state: State) -> usize {
+    fn count(&self, state: LabState) -> usize {
         self.labs.iter().filter(|lab| lab.state == state).count()
     }
 
@@ -174,8 +174,8 @@ impl Clock {
     fn what_is_open(&self) -> String {
         let mut parts = Vec::new();
         for (count, what) in [
-            (self.count(State::Skipped), "skipped"),
-            (self.count(State::ToCome), "not started"),
+            (self.count(LabState::Skipped), "skipped"),
+            (self.count(LabState::ToCome), "not started"),
         ] {
             match count {
                 0 => {}
@@ -205,12 +205,12 @@ impl Clock {
             ));
         };
         match self.labs[at].state {
-            State::Here => usage("you are already in that lab".into()),
-            State::Done => usage(format!(
+            LabState::Here => usage("you are already in that lab".into()),
+            LabState::Done => usage(format!(
                 "you finished lab {} with `next` and can't go back to it",
                 at + 1
             )),
-            State::Skipped | State::ToCome => Ok(Leave::Goto(at)),
+            LabState::Skipped | LabState::ToCome => Ok(Leave::Goto(at)),
         }
     }
 }
@@ -228,15 +228,15 @@ pub fn minutes(time: Duration) -> String {
 mod tests {
     use super::*;
 
-    fn clock(states: &[State], seconds: u64) -> Clock {
-        let place = |state: &State| Place {
+    fn clock(states: &[LabState], seconds: u64) -> ExamHandle {
+        let place = |state: &LabState| LabEntry {
             lab: format!("lab-{state:?}").to_lowercase(),
             title: String::new(),
             weight: 1,
             state: *state,
         };
-        let here = states.iter().position(|state| *state == State::Here);
-        Clock::new(
+        let here = states.iter().position(|state| *state == LabState::Here);
+        ExamHandle::new(
             states.iter().map(place).collect(),
             here.unwrap_or(0),
             Instant::now() + Duration::from_secs(seconds),
@@ -244,12 +244,12 @@ mod tests {
         )
     }
 
-    const MANY: [State; 5] = [
-        State::Done,
-        State::Skipped,
-        State::Here,
-        State::ToCome,
-        State::ToCome,
+    const MANY: [LabState; 5] = [
+        LabState::Done,
+        LabState::Skipped,
+        LabState::Here,
+        LabState::ToCome,
+        LabState::ToCome,
     ];
 
     #[test]
@@ -259,8 +259,8 @@ mod tests {
         let said = clock(&MANY, 600)
             .take(&ExamCommand::Finish, true)
             .expect("a word");
-        assert_eq!(said, Said::Asks(question.into()));
-        let done = [State::Done, State::Here];
+        assert_eq!(said, CommandOutcome::Asks(question.into()));
+        let done = [LabState::Done, LabState::Here];
         for (states, seconds, can_ask) in [
             (&MANY[..], 600, false),
             (&MANY, 0, true),
@@ -268,7 +268,7 @@ mod tests {
         ] {
             let clock = clock(states, seconds);
             let said = clock.take(&ExamCommand::Finish, can_ask).expect("a word");
-            assert_eq!(said, Said::Leaves(Leave::Finish));
+            assert_eq!(said, CommandOutcome::Leaves(Leave::Finish));
             assert_eq!(clock.left(), Some(Leave::Finish));
         }
     }
@@ -280,13 +280,13 @@ mod tests {
         for _ in 0..2 {
             assert!(matches!(
                 clock.take(&ExamCommand::Next, true),
-                Ok(Said::Asks(_))
+                Ok(CommandOutcome::Asks(_))
             ));
             assert_eq!(clock.left(), None);
         }
         for can_ask in [false, true] {
             let said = clock.take(&ExamCommand::Next, can_ask).expect("a word");
-            assert_eq!(said, Said::Leaves(Leave::Next));
+            assert_eq!(said, CommandOutcome::Leaves(Leave::Next));
         }
     }
 
@@ -308,11 +308,11 @@ mod tests {
                 .ok();
             assert_eq!(
                 said,
-                at.map(|at| Said::Leaves(Leave::Goto(at))),
+                at.map(|at| CommandOutcome::Leaves(Leave::Goto(at))),
                 "{wanted:?}"
             );
         }
-        let alone = clock(&[State::Done, State::Here], 600);
+        let alone = clock(&[LabState::Done, LabState::Here], 600);
         assert!(alone.take(&ExamCommand::Skip, true).is_err());
     }
 

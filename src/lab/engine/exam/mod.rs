@@ -8,45 +8,52 @@ use std::{
     time::{Duration, Instant},
 };
 
-use grade::{Paper, Provenance, Report};
-pub use handle::{Clock, ExamCommand, ExamView, Leave, Place, Said, State, minutes};
+use grade::{ExamReport, Provenance, Report};
+pub use handle::{
+    CommandOutcome, ExamCommand, ExamHandle, ExamView, LabEntry, LabState, Leave, minutes,
+};
 use lab_format::{Name, Pack, pack::Given};
-pub use state::{Sitting, kept_report};
+pub use state::{ExamState, kept_report};
 
 use crate::{
-    Error, OnEvent, Stage,
-    host::{Home, Needs},
+    Error, OnEvent, RunningLab,
+    host::{Home, Requirements},
     progress::{Attempt, Best, Kind},
     running_lab::{can_run, record_attempt},
-    session::{Engine, Lock, Session},
+    session::{BinaryOverrides, Lock, Session},
 };
 
 /// An exam in progress. It holds the lock of the exam's session.
-pub struct Hall {
+pub struct ExamRun {
     pub pack: Pack,
     pub session: Session,
-    sitting: Sitting,
+    state: ExamState,
     _lock: Lock,
 }
 
-impl Hall {
+impl ExamRun {
     /// Starts the clock, deleting any unfinished attempt.
     ///
     /// # Errors
     /// A lab can't run on this machine, which the student must learn before the clock starts.
-    pub fn begin(pack: Pack, seed: u64, given: Given, overrides: Engine) -> Result<Self, Error> {
+    pub fn begin(
+        pack: Pack,
+        seed: u64,
+        given: Given,
+        overrides: BinaryOverrides,
+    ) -> Result<Self, Error> {
         let home = Home::of_sessions()?;
         let session = Session::for_exam(&home.path, &pack.id);
         let lock = session.lock()?;
         let needs = needs(&pack)?;
         session.clear()?;
         needs.into_iter().try_for_each(|one| home.has_room(one))?;
-        let sitting = Sitting::new(&pack, seed, given, overrides);
-        sitting.save(&session)?;
+        let state = ExamState::new(&pack, seed, given, overrides);
+        state.save(&session)?;
         Ok(Self {
             pack,
             session,
-            sitting,
+            state,
             _lock: lock,
         })
     }
@@ -55,14 +62,11 @@ impl Hall {
     ///
     /// # Errors
     /// It was started from another pack, or another version of it.
-    pub fn resume(pack: Pack, sitting: Sitting) -> Result<Self, Error> {
-        let (then, now) = (
-            &sitting.provenance,
-            Provenance::new(&pack.file, &pack.sha256),
-        );
+    pub fn resume(pack: Pack, state: ExamState) -> Result<Self, Error> {
+        let (then, now) = (&state.provenance, Provenance::new(&pack.file, &pack.sha256));
         let is_known = |lab: &Name| pack.items.iter().any(|item| item.lab == *lab);
         let is_same = then.source == now.source && then.sha256 == now.sha256;
-        if !is_same || !sitting.queue.iter().all(is_known) {
+        if !is_same || !state.queue.iter().all(is_known) {
             return Err(Error::Usage(format!(
                 "the exam `{}` has changed since you started it ({then}); use --again",
                 pack.id
@@ -73,12 +77,12 @@ impl Hall {
             _lock: session.lock()?,
             pack,
             session,
-            sitting,
+            state,
         })
     }
 
     pub fn seed(&self) -> u64 {
-        self.sitting.seed
+        self.state.seed
     }
 
     fn time_limit(&self) -> Duration {
@@ -86,60 +90,60 @@ impl Hall {
     }
 
     pub fn time_left(&self) -> Duration {
-        self.time_limit().saturating_sub(self.sitting.elapsed())
+        self.time_limit().saturating_sub(self.state.elapsed())
     }
 
     /// The labs that aren't finished, the current one first.
     pub fn unfinished(&self) -> &[Name] {
-        &self.sitting.queue
+        &self.state.queue
     }
 
     /// Starts a lab, or resumes it if it was started before.
     ///
     /// # Errors
-    /// As for [`Stage::prepare`] and [`Stage::resume`].
-    pub fn boot(&self, lab: &Name, on_event: OnEvent<'_>) -> Result<Stage, Error> {
+    /// As for [`RunningLab::prepare`] and [`RunningLab::resume`].
+    pub fn boot(&self, lab: &Name, on_event: OnEvent<'_>) -> Result<RunningLab, Error> {
         let item = self.pack.items.iter().find(|item| item.lab == *lab);
         let item = item.ok_or_else(|| Error::Usage(format!("the exam has no lab `{lab}`")))?;
         let session = self.session.lab(lab);
         if session.load().is_ok_and(|record| record.ready) {
-            return Stage::resume(session, on_event);
+            return RunningLab::resume(session, on_event);
         }
-        let given = self.sitting.given.get(lab).cloned().unwrap_or_default();
-        let mut loaded = grade::load_with(&item.dir, self.sitting.seed, &given)?;
+        let given = self.state.given.get(lab).cloned().unwrap_or_default();
+        let mut loaded = grade::load_with(&item.dir, self.state.seed, &given)?;
         loaded.tasks.retain(|task| item.tasks.contains(&task.id));
-        Stage::prepare(loaded, session, self.sitting.engine.clone(), on_event)
+        RunningLab::prepare(loaded, session, self.state.engine.clone(), on_event)
     }
 
     /// Notes that the student is about to work on `lab`, which must be graded from then on.
     ///
     /// # Errors
     /// The state can't be saved.
-    pub fn enter(&mut self, lab: &Name) -> Result<Clock, Error> {
-        self.sitting.open = Some(lab.clone());
-        self.sitting.save(&self.session)?;
+    pub fn enter(&mut self, lab: &Name) -> Result<ExamHandle, Error> {
+        self.state.open = Some(lab.clone());
+        self.state.save(&self.session)?;
         let here = self.pack.items.iter().position(|item| item.lab == *lab);
         // If the deadline overflows, treat the time as used up.
         let now = Instant::now();
         let ends = now.checked_add(self.time_left()).unwrap_or(now);
-        let places = self.sitting.places(&self.pack);
-        Ok(Clock::new(
+        let places = self.state.places(&self.pack);
+        Ok(ExamHandle::new(
             places,
             here.unwrap_or(0),
             ends,
-            self.sitting.warned,
+            self.state.warned,
         ))
     }
 
     /// Remembers what the student confirmed in a lab, so that they aren't asked again.
-    pub fn keep_confirmations(&mut self, clock: &Clock) {
-        self.sitting.warned = clock.is_warned();
+    pub fn keep_confirmations(&mut self, clock: &ExamHandle) {
+        self.state.warned = clock.is_warned();
     }
 
     /// Records a lab's grade. It is saved by the next [`Self::leave`] or [`Self::finish`].
     pub fn record(&mut self, lab: &Name, report: Report) {
-        self.sitting.reports.insert(lab.clone(), report);
-        self.sitting.open.take_if(|open| open == lab);
+        self.state.reports.insert(lab.clone(), report);
+        self.state.open.take_if(|open| open == lab);
     }
 
     /// Leaves the current lab, or with `None` stays there for after a break. Returns whether the
@@ -148,8 +152,8 @@ impl Hall {
     /// # Errors
     /// The state can't be saved.
     pub fn leave(&mut self, leave: Option<Leave>) -> Result<bool, Error> {
-        let goes_on = leave.is_some_and(|leave| self.sitting.leave(&self.pack, leave));
-        self.sitting.save(&self.session)?;
+        let goes_on = leave.is_some_and(|leave| self.state.leave(&self.pack, leave));
+        self.state.save(&self.session)?;
         Ok(goes_on)
     }
 
@@ -162,8 +166,8 @@ impl Hall {
                     .load()
                     .is_ok_and(|record| record.ready)
             };
-            self.sitting.open.as_ref() == Some(lab)
-                || !self.sitting.reports.contains_key(*lab) && is_started()
+            self.state.open.as_ref() == Some(lab)
+                || !self.state.reports.contains_key(*lab) && is_started()
         };
         let labs = self.pack.items.iter().map(|item| &item.lab);
         labs.filter(is_ungraded).cloned().collect()
@@ -174,13 +178,13 @@ impl Hall {
     ///
     /// # Errors
     /// A file can't be written.
-    pub fn finish(&mut self) -> Result<(Paper, PathBuf), Error> {
-        self.sitting.open = None;
-        self.sitting.save(&self.session)?;
-        let used = self.sitting.elapsed().min(self.time_limit());
+    pub fn finish(&mut self) -> Result<(ExamReport, PathBuf), Error> {
+        self.state.open = None;
+        self.state.save(&self.session)?;
+        let used = self.state.elapsed().min(self.time_limit());
         let items = self.pack.items.iter();
-        let reports = items.map(|item| self.sitting.reports.get(&item.lab).cloned());
-        let paper = Paper::new(&self.pack, self.seed(), used.as_secs(), reports.collect());
+        let reports = items.map(|item| self.state.reports.get(&item.lab).cloned());
+        let paper = ExamReport::new(&self.pack, self.seed(), used.as_secs(), reports.collect());
         let file = state::keep_report(&Home::of_sessions()?.path, &paper)?;
         Ok((paper, file))
     }
@@ -189,9 +193,9 @@ impl Hall {
     ///
     /// # Errors
     /// The file can't be written.
-    pub fn record_attempt(&self, paper: &Paper) -> Result<(), Error> {
+    pub fn record_attempt(&self, paper: &ExamReport) -> Result<(), Error> {
         let attempt = Attempt {
-            started_at: self.sitting.started_at.clone(),
+            started_at: self.state.started_at.clone(),
             seed: paper.seed,
             worked_seconds: paper.used_seconds,
             result: Best {
@@ -206,7 +210,7 @@ impl Hall {
 }
 
 /// The resources that each lab of the exam needs. Fails if one can't run on this machine.
-fn needs(pack: &Pack) -> Result<Vec<Needs>, Error> {
+fn needs(pack: &Pack) -> Result<Vec<Requirements>, Error> {
     let (mut needs, mut without_users) = (Vec::new(), Vec::new());
     for item in &pack.items {
         let lab = grade::load(&item.dir, 0)?;
@@ -214,7 +218,7 @@ fn needs(pack: &Pack) -> Result<Vec<Needs>, Error> {
             Err(Error::NoUsers(_)) => without_users.push(format!("`{}`", lab.id)),
             other => other?,
         }
-        needs.push(Needs::of(lab.cluster));
+        needs.push(Requirements::of(lab.cluster));
     }
     if without_users.is_empty() {
         return Ok(needs);

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! <home>/exams/sessions/<pack>/
-//!   exam.json      the [`Sitting`]
+//!   exam.json      the [`ExamState`]
 //!   lock           held by the kubedrill that runs the exam
 //!   sessions/…     the sessions of its labs
 //! <home>/exams/reports/<pack>.json
@@ -11,22 +11,22 @@
 
 use std::{collections::BTreeMap, fs, io, path::Path, path::PathBuf, time::Duration};
 
-use grade::{Paper, Provenance, Report};
+use grade::{ExamReport, Provenance, Report};
 use lab_format::{
     Name, Pack, keep,
     pack::{Given, Item},
 };
 use serde::{Deserialize, Serialize};
 
-use super::handle::{Leave, Place, State};
+use super::handle::{LabEntry, LabState, Leave};
 use crate::{
     Error,
-    session::{Engine, Session},
+    session::{BinaryOverrides, Session},
 };
 
 /// The saved state of an exam.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Sitting {
+pub struct ExamState {
     pub title: String,
     /// The pack that the exam was started from.
     pub provenance: Provenance,
@@ -35,7 +35,7 @@ pub struct Sitting {
     pub started_at: String,
     /// Variables set with `--set`.
     pub given: Given,
-    pub engine: Engine,
+    pub engine: BinaryOverrides,
     /// The unfinished labs, the current one first.
     pub queue: Vec<Name>,
     /// The lab that has been entered but not graded since. Stays set after an interruption.
@@ -56,7 +56,7 @@ pub fn report_file(at: &Path, pack: &Name) -> PathBuf {
 ///
 /// # Errors
 /// The file can't be written.
-pub fn keep_report(at: &Path, paper: &Paper) -> Result<PathBuf, Error> {
+pub fn keep_report(at: &Path, paper: &ExamReport) -> Result<PathBuf, Error> {
     let path = report_file(at, &paper.pack);
     let text =
         serde_json::to_vec_pretty(paper).map_err(|error| Error::Failed(error.to_string()))?;
@@ -75,7 +75,7 @@ pub fn keep_report(at: &Path, paper: &Paper) -> Result<PathBuf, Error> {
 ///
 /// # Errors
 /// There is none, or it is damaged.
-pub fn kept_report(at: &Path, pack: &Name) -> Result<Paper, Error> {
+pub fn kept_report(at: &Path, pack: &Name) -> Result<ExamReport, Error> {
     let path = report_file(at, pack);
     let text = match keep::read(&path, keep::MAX_STATE_BYTES) {
         Ok(text) => text,
@@ -97,8 +97,8 @@ fn file(room: &Session) -> PathBuf {
     room.dir().join("exam.json")
 }
 
-impl Sitting {
-    pub fn new(pack: &Pack, seed: u64, given: Given, engine: Engine) -> Self {
+impl ExamState {
+    pub fn new(pack: &Pack, seed: u64, given: Given, engine: BinaryOverrides) -> Self {
         Self {
             title: pack.title.clone(),
             provenance: Provenance::new(&pack.file, &pack.sha256),
@@ -151,16 +151,16 @@ impl Sitting {
     }
 
     /// What the student sees of each lab in `pack`.
-    pub fn places(&self, pack: &Pack) -> Vec<Place> {
-        let place = |item: &Item| Place {
+    pub fn places(&self, pack: &Pack) -> Vec<LabEntry> {
+        let place = |item: &Item| LabEntry {
             lab: item.lab.to_string(),
             title: item.title.clone(),
             weight: item.weight,
             state: match self.queue.iter().position(|lab| *lab == item.lab) {
-                None => State::Done,
-                Some(0) => State::Here,
-                Some(_) if self.reports.contains_key(&item.lab) => State::Skipped,
-                Some(_) => State::ToCome,
+                None => LabState::Done,
+                Some(0) => LabState::Here,
+                Some(_) if self.reports.contains_key(&item.lab) => LabState::Skipped,
+                Some(_) => LabState::ToCome,
             },
         };
         pack.items.iter().map(place).collect()

@@ -21,13 +21,13 @@ use sandbox::{Exec, Fabric, File};
 use crate::error::Error;
 
 /// How long to wait for the process in a fault's `ends`. The kubelet's grace period is 30 s.
-const PATIENCE: Duration = Duration::from_secs(45);
+const TIMEOUT: Duration = Duration::from_secs(45);
 
 /// Injects the faults in order.
 ///
 /// # Errors
 /// A fault can't be applied to its node, or the process it should end keeps running.
-pub fn bring_about(fabric: &Fabric, faults: &[Fault], now: i64) -> Result<(), Error> {
+pub fn inject(fabric: &Fabric, faults: &[Fault], now: i64) -> Result<(), Error> {
     for (number, fault) in faults.iter().enumerate() {
         tracing::debug!(number = number + 1, fault.node, "injecting a fault");
         let before = running(fabric, fault)?;
@@ -149,12 +149,12 @@ fn await_end(fabric: &Fabric, fault: &Fault, before: &HashSet<i32>) -> Result<()
         .next()
         .is_some()
     {
-        if begun.elapsed() > PATIENCE {
+        if begun.elapsed() > TIMEOUT {
             let message = format!(
                 "the fault on {} did not stop {} within {} s",
                 fault.node,
                 fault.ends,
-                PATIENCE.as_secs()
+                TIMEOUT.as_secs()
             );
             return Err(Error::Failed(message));
         }

@@ -12,7 +12,7 @@ use crate::script;
 pub struct Scenario {
     pub name: String,
     pub script: String,
-    pub promise: Promise,
+    pub expectation: Expectation,
     /// Text that the report must contain; empty matches any report.
     pub says: String,
     /// Variables with fixed instead of random values.
@@ -21,7 +21,7 @@ pub struct Scenario {
 
 /// The expected result of a scenario.
 #[derive(Debug, Clone)]
-pub enum Promise {
+pub enum Expectation {
     /// These tasks are lost, all others are solved.
     Loses(Vec<String>),
     /// At least one task is unsolved.
@@ -81,7 +81,7 @@ pub fn incomplete(lab: &Lab, aside: &mut Vec<Optional>) -> Vec<Scenario> {
             scenarios.push(Scenario {
                 name,
                 script: kept.join("\n") + "\n",
-                promise: Promise::LosesSomething,
+                expectation: Expectation::LosesSomething,
                 says: String::new(),
                 given: solution.given.clone(),
             });
@@ -118,21 +118,21 @@ pub fn scenarios(lab: &Lab) -> Vec<Scenario> {
     let mut scenarios = vec![Scenario {
         name: UNTOUCHED.into(),
         script: String::new(),
-        promise: Promise::Loses(all),
+        expectation: Expectation::Loses(all),
         says: String::new(),
         given: BTreeMap::new(),
     }];
     scenarios.extend(lab.solutions.iter().map(|solution| Scenario {
         name: named(solution),
         script: solution.text.clone(),
-        promise: Promise::Loses(Vec::new()),
+        expectation: Expectation::Loses(Vec::new()),
         says: String::new(),
         given: solution.given.clone(),
     }));
     scenarios.extend(lab.wrong.iter().map(|wrong| Scenario {
         name: named(&wrong.script),
         script: wrong.script.text.clone(),
-        promise: Promise::Loses(wrong.loses.clone()),
+        expectation: Expectation::Loses(wrong.loses.clone()),
         says: wrong.says.clone(),
         given: wrong.script.given.clone(),
     }));

@@ -2,14 +2,14 @@
 
 use std::{ffi::OsString, path::Path};
 
-use grade::{Paper, Provenance, verdict::points};
+use grade::{ExamReport, Provenance, verdict::points};
 use lab_format::Lab;
 
-use super::result::{Proof, seconds, verdicts};
+use super::result::{CaseResult, seconds, verdicts};
 use crate::{
     Error,
     isolated_run::{self, Ran},
-    session::Engine,
+    session::BinaryOverrides,
 };
 
 /// A pack and its labs, in its order.
@@ -32,7 +32,7 @@ pub(super) fn exam(file: &Path, seed: u64) -> Result<Exam, Error> {
 }
 
 /// Takes the exam twice: untouched and solved.
-pub(super) fn prove(exam: &Exam, seed: u64, engine: &Engine) -> [Proof; 2] {
+pub(super) fn prove(exam: &Exam, seed: u64, engine: &BinaryOverrides) -> [CaseResult; 2] {
     let untouched = "next\n".repeat(exam.labs.len());
     let mut solved = String::new();
     let mut values = Vec::new();
@@ -59,16 +59,16 @@ fn one(
     seed: u64,
     script: &str,
     values: &[String],
-    engine: &Engine,
+    engine: &BinaryOverrides,
     percent: u32,
-) -> Proof {
+) -> CaseResult {
     let provenance = Provenance::new(&exam.pack.file, &exam.pack.sha256);
-    let mut proof = Proof::open(&exam.pack.id, provenance, scenario, 1, seed);
+    let mut proof = CaseResult::open(&exam.pack.id, provenance, scenario, 1, seed);
     let mut args: Vec<OsString> = vec!["exam".into(), exam.pack.file.clone().into()];
     for value in values {
         args.extend(["--set".into(), value.into()]);
     }
-    let ran: Result<Ran<Paper>, Error> =
+    let ran: Result<Ran<ExamReport>, Error> =
         isolated_run::run_program(&args, seed, script.as_bytes(), engine);
     match ran {
         Ok(ran) => {
@@ -87,7 +87,7 @@ fn one(
 }
 
 /// Why the grade is not `percent`; empty if it is.
-fn objection(paper: &Paper, percent: u32) -> String {
+fn objection(paper: &ExamReport, percent: u32) -> String {
     for item in &paper.items {
         match &item.report {
             None => return format!("the lab `{}` was not started", item.lab),

@@ -7,19 +7,19 @@ mod result;
 
 use std::{cmp::Reverse, collections::VecDeque, path::PathBuf, sync::Mutex};
 
+use cases::{Expectation, Scenario, UNTOUCHED};
 pub use cases::{LEFT_OUT, Optional};
-use cases::{Promise, Scenario, UNTOUCHED};
 use grade::{Provenance, Report, TaskReport, verdict::points};
 use lab_format::Lab;
-pub use result::Proof;
+pub use result::CaseResult;
 use result::{seconds, verdicts};
 
 use crate::{
     Error,
-    host::{Home, Needs},
+    host::{Home, Requirements},
     isolated_run,
     limits::Limits,
-    session::Engine,
+    session::BinaryOverrides,
     tools,
 };
 
@@ -46,7 +46,7 @@ pub struct ProofRequest {
     pub seed: u64,
     /// The most cases to run at once. Fewer run if memory or disk space is short.
     pub jobs: usize,
-    pub overrides: Engine,
+    pub overrides: BinaryOverrides,
 }
 
 /// Which cases of each lab run.
@@ -67,9 +67,9 @@ pub enum ProofEvent<'a> {
         cases: usize,
         jobs: usize,
     },
-    Finished(&'a Proof),
+    Finished(&'a CaseResult),
     /// A case that had passed fails after all, because its repeats disagree.
-    RepeatDiffers(&'a Proof),
+    RepeatDiffers(&'a CaseResult),
 }
 
 type OnProofEvent<'a> = &'a (dyn Fn(ProofEvent<'_>) + Sync);
@@ -77,7 +77,7 @@ type OnProofEvent<'a> = &'a (dyn Fn(ProofEvent<'_>) + Sync);
 /// The outcome of a [`ProofRequest`].
 pub struct Proofs {
     /// Sorted by lab.
-    pub results: Vec<Proof>,
+    pub results: Vec<CaseResult>,
     /// The commands that [`Coverage::WithIncomplete`] didn't leave out.
     pub optional: Vec<Optional>,
 }
@@ -108,7 +108,7 @@ pub fn run(request: &ProofRequest, on_event: OnProofEvent<'_>) -> Result<Proofs,
     if let Some((lab, ..)) = with_users.filter(|_| !sandbox::maps_users()) {
         return Err(Error::NoUsers(format!("the lab {}", lab.id)));
     }
-    let needs = work.iter().map(|(lab, ..)| Needs::of(lab.cluster));
+    let needs = work.iter().map(|(lab, ..)| Requirements::of(lab.cluster));
     let jobs = home.side_by_side(needs, request.jobs)?;
     let cases = work.len() + 2 * exams.len();
     on_event(ProofEvent::Planned { cases, jobs });
@@ -149,7 +149,12 @@ fn plan(request: &ProofRequest) -> Result<(Work, Vec<Optional>), Error> {
     Ok((work, optional))
 }
 
-fn run_all(work: Work, jobs: usize, overrides: &Engine, on_event: OnProofEvent<'_>) -> Vec<Proof> {
+fn run_all(
+    work: Work,
+    jobs: usize,
+    overrides: &BinaryOverrides,
+    on_event: OnProofEvent<'_>,
+) -> Vec<CaseResult> {
     let work = Mutex::new(work);
     let proofs = Mutex::new(Vec::new());
     std::thread::scope(|scope| {
@@ -172,13 +177,13 @@ fn run_all(work: Work, jobs: usize, overrides: &Engine, on_event: OnProofEvent<'
     proofs.into_inner().unwrap_or_default()
 }
 
-fn prove(lab: &Lab, scenario: &Scenario, repeat: u32, engine: &Engine) -> Proof {
+fn prove(lab: &Lab, scenario: &Scenario, repeat: u32, engine: &BinaryOverrides) -> CaseResult {
     let provenance = Provenance::new(&lab.dir, &lab.sha256);
-    let mut proof = Proof::open(&lab.id, provenance, &scenario.name, repeat, lab.seed);
+    let mut proof = CaseResult::open(&lab.id, provenance, &scenario.name, repeat, lab.seed);
     let limits = Limits {
-        time_limit: match scenario.promise {
-            Promise::Loses(_) => TIME_LIMIT,
-            Promise::LosesSomething => INCOMPLETE_TIME_LIMIT,
+        time_limit: match scenario.expectation {
+            Expectation::Loses(_) => TIME_LIMIT,
+            Expectation::LosesSomething => INCOMPLETE_TIME_LIMIT,
         },
         output_limit: OUTPUT_LIMIT_MIB,
         ..Limits::default()
@@ -204,13 +209,13 @@ fn prove(lab: &Lab, scenario: &Scenario, repeat: u32, engine: &Engine) -> Proof 
 
 /// How the report differs from the expected result; empty if it matches.
 fn objection(scenario: &Scenario, report: &Report) -> String {
-    let loses = match &scenario.promise {
-        Promise::Loses(_) if !report.remark.is_empty() => return report.remark.clone(),
-        Promise::Loses(tasks) => tasks,
-        Promise::LosesSomething if report.solved() => {
+    let loses = match &scenario.expectation {
+        Expectation::Loses(_) if !report.remark.is_empty() => return report.remark.clone(),
+        Expectation::Loses(tasks) => tasks,
+        Expectation::LosesSomething if report.solved() => {
             return "no check fails when this command is left out".into();
         }
-        Promise::LosesSomething => return String::new(),
+        Expectation::LosesSomething => return String::new(),
     };
     for task in &report.tasks {
         let must_lose = loses.contains(&task.id);
@@ -253,8 +258,8 @@ fn by_task(verdicts: &str) -> String {
 
 /// Fails repeats of a scenario that differ in any check. Untouched labs are compared by task
 /// instead, because the random fault decides which checks fail.
-fn compare_repeats(proofs: &mut [Proof], on_event: OnProofEvent<'_>) {
-    let verdicts = |proof: &Proof| match proof.scenario.as_str() {
+fn compare_repeats(proofs: &mut [CaseResult], on_event: OnProofEvent<'_>) {
+    let verdicts = |proof: &CaseResult| match proof.scenario.as_str() {
         UNTOUCHED => by_task(&proof.verdicts),
         _ => proof.verdicts.clone(),
     };

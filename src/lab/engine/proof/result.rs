@@ -6,7 +6,7 @@ use grade::{Outcome, Provenance, Report, verdict::CheckReport};
 use serde::Serialize;
 
 #[derive(Debug, Clone, Serialize)]
-pub struct Proof {
+pub struct CaseResult {
     /// The lab, or the exam pack.
     pub lab: String,
     pub provenance: Provenance,
@@ -24,7 +24,7 @@ pub struct Proof {
     pub transcript: String,
 }
 
-impl Proof {
+impl CaseResult {
     /// A result that counts as failed until its case has run.
     pub(super) fn open(
         lab: &str,
@@ -58,7 +58,7 @@ pub(super) fn verdicts(report: &Report) -> String {
     let letter = |check: &CheckReport| match check.outcome {
         Outcome::Passed { .. } => 'p',
         Outcome::Failed { .. } => 'f',
-        Outcome::CouldNotLook { .. } => 'u',
+        Outcome::Error { .. } => 'u',
     };
     let tasks: Vec<String> = report
         .tasks

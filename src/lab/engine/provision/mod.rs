@@ -16,7 +16,7 @@ use lab_format::model::{Lab, Spare};
 use sandbox::{Directory, FabricSpec, File, HostBind, NodeSpec};
 use time::OffsetDateTime;
 
-use crate::session::{Engine, Session};
+use crate::session::{BinaryOverrides, Session};
 use pki::{ClusterPki, Pair};
 pub use uploads::uploads;
 
@@ -117,7 +117,7 @@ pub enum Error {
 pub fn nodes(
     lab: &Lab,
     session: &Session,
-    engine: &Engine,
+    engine: &BinaryOverrides,
     now: OffsetDateTime,
 ) -> Result<FabricSpec, Error> {
     let mut fabric = FabricSpec::new(session.fabric_dir());
@@ -210,7 +210,12 @@ fn host_file(path: &str) -> String {
 }
 
 /// A machine with only the commands that every node has.
-fn plain_node(session: &Session, engine: &Engine, name: &str, address: Ipv4Addr) -> NodeSpec {
+fn plain_node(
+    session: &Session,
+    engine: &BinaryOverrides,
+    name: &str,
+    address: Ipv4Addr,
+) -> NodeSpec {
     let mut node = NodeSpec::new(name, address);
     node.applets = APPLETS.iter().map(ToString::to_string).collect();
     node.binaries = engine
@@ -265,7 +270,7 @@ unset TASKS
 fn kubernetes_node(
     version: Version,
     session: &Session,
-    engine: &Engine,
+    engine: &BinaryOverrides,
     name: &str,
     address: Ipv4Addr,
 ) -> NodeSpec {
@@ -473,7 +478,7 @@ fn keep_for_grader(session: &Session, pki: &ClusterPki) -> Result<(), Error> {
         &api.cert,
         &api.key,
     ];
-    for (name, text) in grade::exam::CERTIFICATE_FILES.into_iter().zip(texts) {
+    for (name, text) in grade::runner::CERTIFICATE_FILES.into_iter().zip(texts) {
         let path = session.grader_dir().join(name);
         std::fs::write(&path, text).map_err(|source| Error::Write { path, source })?;
     }

@@ -22,7 +22,7 @@ use crate::{
     host::Home,
     isolated_run,
     limits::Limits,
-    session::Engine,
+    session::BinaryOverrides,
 };
 
 const MAX_SUBMISSION_BYTES: u64 = 1 << 20;
@@ -56,7 +56,7 @@ impl Graded {
     pub fn status(&self) -> u8 {
         self.report
             .as_ref()
-            .map_or(status::COULD_NOT_LOOK, grade_status)
+            .map_or(status::COULD_NOT_CHECK, grade_status)
     }
 }
 
@@ -88,7 +88,7 @@ pub struct BatchRequest {
     /// The directory in which results are saved and looked for, if any.
     pub results: Option<PathBuf>,
     pub limits: Limits,
-    pub overrides: Engine,
+    pub overrides: BinaryOverrides,
 }
 
 /// What happened to the submission of this name.

@@ -39,7 +39,7 @@ pub fn path(results: &Path, lab: &Name, submission: &Path) -> PathBuf {
 pub fn load(file: &Path) -> Result<Option<Graded>, Error> {
     let bytes = keep::read(file, keep::MAX_STATE_BYTES);
     match bytes.and_then(|bytes| Ok(serde_json::from_slice::<Graded>(&bytes)?)) {
-        Ok(saved) => Ok(Some(saved).filter(|saved| saved.status() != status::COULD_NOT_LOOK)),
+        Ok(saved) => Ok(Some(saved).filter(|saved| saved.status() != status::COULD_NOT_CHECK)),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(Error::Failed(format!(
             "{} is not a valid result file ({error}); delete it to grade the submission again",

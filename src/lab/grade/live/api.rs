@@ -13,7 +13,7 @@ use super::{
     exec::{self, Executed},
     tls,
 };
-use crate::assignment::Certificates;
+use crate::request::Certificates;
 
 /// What a GET found.
 #[derive(Debug, Clone)]

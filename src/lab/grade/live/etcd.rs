@@ -13,7 +13,7 @@ use wire::{
 };
 
 use super::{TIMEOUT, tls};
-use crate::assignment::Certificates;
+use crate::request::Certificates;
 
 /// A member's identity and its view of the cluster.
 #[derive(Debug, Clone)]

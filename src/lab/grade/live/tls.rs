@@ -7,7 +7,7 @@ use net::{Dialer, ErrorKind};
 use tokio::io::AsyncReadExt as _;
 
 use super::TIMEOUT;
-use crate::assignment::Certificates;
+use crate::request::Certificates;
 
 fn pem<'a>(certificates: &'a Certificates, name: &str) -> Result<&'a [u8], String> {
     let text = certificates

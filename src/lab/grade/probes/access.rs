@@ -11,7 +11,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use crate::{
-    probe::{Probe, Result, Scene},
+    probe::{Probe, ProbeContext, Result},
     verdict::Outcome,
 };
 
@@ -52,12 +52,12 @@ impl Probe for AccessProbe {
         validate_request(table, &self.verb, &self.resource);
     }
 
-    async fn check(&self, scene: &Scene<'_>) -> Result {
+    async fn check(&self, context: &ProbeContext<'_>) -> Result {
         let what = match self.object_name.as_str() {
             "" => format!("{} {}", self.verb, self.resource),
             name => format!("{} {} {name}", self.verb, self.resource),
         };
-        let place = match self.namespace.as_str() {
+        let location = match self.namespace.as_str() {
             "" => format!("the API server: {} {what}", self.user),
             namespace => format!("the API server: {} {what} in {namespace}", self.user),
         };
@@ -81,12 +81,16 @@ impl Probe for AccessProbe {
             },
         });
         let path = resources::SUBJECT_ACCESS_REVIEWS.path("", "");
-        let answer = scene.api.review(&path, &review).await;
-        let answer = answer.map_err(|reason| Outcome::could_not_look(&place, reason))?;
+        let answer = context.api.review(&path, &review).await;
+        let answer = answer.map_err(|reason| Outcome::error(&location, reason))?;
         let allowed = answer["status"]["allowed"] == true;
         let words = |allowed: bool| if allowed { "allowed" } else { "denied" };
         if allowed != self.allowed {
-            return Err(Outcome::failed(place, words(allowed), words(self.allowed)));
+            return Err(Outcome::failed(
+                location,
+                words(allowed),
+                words(self.allowed),
+            ));
         }
         Ok(Outcome::passed(words(allowed)))
     }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use x509_parser::prelude::{FromDer, GeneralName, X509Certificate, X509Error};
 
 use crate::{
-    probe::{Probe, Result, Scene},
+    probe::{Probe, ProbeContext, Result},
     verdict::Outcome,
 };
 
@@ -65,22 +65,22 @@ impl Probe for CertificateProbe {
         }
     }
 
-    async fn check(&self, scene: &Scene<'_>) -> Result {
-        let place = scene.node.place(&self.path);
-        let text = scene
+    async fn check(&self, context: &ProbeContext<'_>) -> Result {
+        let location = context.node.location(&self.path);
+        let text = context
             .node
             .text(&self.path)
             .map_err(|outcome| match outcome {
-                Ok(found) => Outcome::failed(&place, found, "a certificate"),
-                Err(blind) => blind,
+                Ok(found) => Outcome::failed(&location, found, "a certificate"),
+                Err(cannot_check) => cannot_check,
             })?;
-        let failed = |found: String, expected: &str| Outcome::failed(&place, found, expected);
+        let failed = |found: String, expected: &str| Outcome::failed(&location, found, expected);
         let der = CertificateDer::from_pem_slice(text.as_bytes())
             .map_err(|error| failed(format!("no certificate: {error}"), "a certificate"))?;
         let (_, certificate) = X509Certificate::from_der(&der)
             .map_err(|error| failed(format!("a damaged certificate: {error}"), "a certificate"))?;
-        signed_as_asked(scene, self, &place, &certificate)?;
-        in_time(self, &place, &certificate)?;
+        signed_as_asked(context, self, &location, &certificate)?;
+        in_time(self, &location, &certificate)?;
         let names = names(&certificate);
         if let Some(missing) = self.names.iter().find(|name| !names.contains(name)) {
             let found = match names.is_empty() {
@@ -104,7 +104,7 @@ impl Probe for CertificateProbe {
             ));
         }
         if !self.private_key.is_empty() {
-            key_fits(scene, self, &text)?;
+            key_fits(context, self, &text)?;
         }
         Ok(Outcome::passed(format!(
             "a certificate for {}, valid until {}",
@@ -115,9 +115,9 @@ impl Probe for CertificateProbe {
 }
 
 fn signed_as_asked(
-    scene: &Scene<'_>,
+    context: &ProbeContext<'_>,
     probe: &CertificateProbe,
-    place: &str,
+    location: &str,
     certificate: &X509Certificate<'_>,
 ) -> Result<()> {
     let (file, name) = match probe.signed_by {
@@ -125,21 +125,21 @@ fn signed_as_asked(
         Authority::Etcd => ("etcd-ca.crt", "the etcd CA"),
         Authority::Kubernetes => ("api-ca.crt", "the cluster CA"),
     };
-    let blind = |reason: String| Outcome::could_not_look(place, reason);
-    let text = scene
+    let cannot_check = |reason: String| Outcome::error(location, reason);
+    let text = context
         .certificates
         .get(file)
-        .ok_or_else(|| blind(format!("the grader has no {file}")))?;
+        .ok_or_else(|| cannot_check(format!("the grader has no {file}")))?;
     let der = CertificateDer::from_pem_slice(text.as_bytes())
-        .map_err(|error| blind(error.to_string()))?;
+        .map_err(|error| cannot_check(error.to_string()))?;
     let (_, authority) =
-        X509Certificate::from_der(&der).map_err(|error| blind(error.to_string()))?;
+        X509Certificate::from_der(&der).map_err(|error| cannot_check(error.to_string()))?;
     let expected = format!("signed by {name}");
     match certificate.verify_signature(Some(authority.public_key())) {
         Ok(()) => return Ok(()),
         Err(X509Error::SignatureUnsupportedAlgorithm) => {
             let found = "signed with an algorithm that the lab's servers don't support";
-            return Err(Outcome::failed(place, found, expected));
+            return Err(Outcome::failed(location, found, expected));
         }
         Err(_) => {}
     }
@@ -149,10 +149,14 @@ fn signed_as_asked(
         false if issuer == certificate.subject() => "self-signed".to_owned(),
         false => format!("signed by `{issuer}`"),
     };
-    Err(Outcome::failed(place, found, expected))
+    Err(Outcome::failed(location, found, expected))
 }
 
-fn in_time(probe: &CertificateProbe, place: &str, certificate: &X509Certificate<'_>) -> Result<()> {
+fn in_time(
+    probe: &CertificateProbe,
+    location: &str,
+    certificate: &X509Certificate<'_>,
+) -> Result<()> {
     let now = SystemTime::now()
         .duration_since(UNIX_EPOCH)
         .map_or(0, |since| since.as_secs() as i64);
@@ -170,7 +174,7 @@ fn in_time(probe: &CertificateProbe, place: &str, certificate: &X509Certificate<
         0 => "a certificate that is valid now".to_owned(),
         days => format!("a certificate that is valid for {days} more days"),
     };
-    Err(Outcome::failed(place, found, expected))
+    Err(Outcome::failed(location, found, expected))
 }
 
 /// The DNS names and IP addresses among the subject alternative names.
@@ -197,17 +201,21 @@ fn names(certificate: &X509Certificate<'_>) -> Vec<String> {
 }
 
 /// A key belongs to a certificate if a TLS server could use both.
-fn key_fits(scene: &Scene<'_>, probe: &CertificateProbe, certificate_pem: &str) -> Result<()> {
-    let place = scene.node.place(&probe.private_key);
+fn key_fits(
+    context: &ProbeContext<'_>,
+    probe: &CertificateProbe,
+    certificate_pem: &str,
+) -> Result<()> {
+    let location = context.node.location(&probe.private_key);
     let expected = format!("the private key of {}", probe.path);
-    let text = scene
+    let text = context
         .node
         .text(&probe.private_key)
         .map_err(|outcome| match outcome {
-            Ok(found) => Outcome::failed(&place, found, &expected),
-            Err(blind) => blind,
+            Ok(found) => Outcome::failed(&location, found, &expected),
+            Err(cannot_check) => cannot_check,
         })?;
-    let failed = |found: String| Outcome::failed(&place, found, &expected);
+    let failed = |found: String| Outcome::failed(&location, found, &expected);
     match net::tls::key_pair(certificate_pem.as_bytes(), text.as_bytes()) {
         Ok(_) => Ok(()),
         Err(KeyPairError::Mismatch) => Err(failed("the key of another certificate".into())),

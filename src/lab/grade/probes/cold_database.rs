@@ -8,7 +8,7 @@ use super::data_dir;
 use crate::{
     keyspace,
     node::Entry,
-    probe::{KUBE_SYSTEM, Probe, Result, Scene, keys_are_as_asked, stored_uid_is},
+    probe::{KUBE_SYSTEM, Probe, ProbeContext, Result, keys_are_as_asked, stored_uid_is},
     verdict::Outcome,
 };
 
@@ -40,13 +40,13 @@ impl Probe for ColdDatabaseProbe {
         require_etcd_keys(table, "holds", &self.holds);
     }
 
-    async fn check(&self, scene: &Scene<'_>) -> Result {
-        let place = scene.node.place(&self.path);
-        let failed = |found: String| Outcome::failed(&place, found, EXPECTED);
-        if scene.node.is_link(&self.path) {
+    async fn check(&self, context: &ProbeContext<'_>) -> Result {
+        let location = context.node.location(&self.path);
+        let failed = |found: String| Outcome::failed(&location, found, EXPECTED);
+        if context.node.is_link(&self.path) {
             return Err(failed("a symbolic link".into()));
         }
-        let (file, length) = match scene.node.entry(&self.path)? {
+        let (file, length) = match context.node.entry(&self.path)? {
             Entry::Missing => return Err(failed("no such file".into())),
             Entry::Other(what) => return Err(failed(what.to_owned())),
             Entry::File(_, metadata) if metadata.len() == 0 => {
@@ -76,19 +76,19 @@ impl Probe for ColdDatabaseProbe {
         let copy = keyspace::read(&tx, &interest).map_err(failed)?;
         let own = copy
             .value(KUBE_SYSTEM)
-            .is_some_and(|stored| stored_uid_is(stored, &scene.facts.kube_system_uid));
+            .is_some_and(|stored| stored_uid_is(stored, &context.baseline.kube_system_uid));
         if !own {
             return Err(failed("a database from another cluster".into()));
         }
-        keys_are_as_asked(&place, &copy, &self.holds, &[])?;
-        let member = data_dir::read(&scene.node, &self.of, &[])?;
+        keys_are_as_asked(&location, &copy, &self.holds, &[])?;
+        let member = data_dir::read(&context.node, &self.of, &[])?;
         if copy.revision < member.keyspace.revision {
             let found = format!(
                 "the copy is older than the member's data: revision {} of {}",
                 copy.revision, member.keyspace.revision
             );
             let expected = "a copy taken after the member had shut down cleanly";
-            return Err(Outcome::failed(place, found, expected));
+            return Err(Outcome::failed(location, found, expected));
         }
         Ok(Outcome::passed(format!(
             "a complete database at revision {}",

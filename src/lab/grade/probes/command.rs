@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::{
-    probe::{Probe, Result, Scene},
+    probe::{Probe, ProbeContext, Result},
     run::Ran,
     verdict::Outcome,
 };
@@ -44,10 +44,10 @@ impl Probe for CommandProbe {
         Some((Exec::bash(&self.script), self.seconds))
     }
 
-    async fn check(&self, scene: &Scene<'_>) -> Result {
+    async fn check(&self, context: &ProbeContext<'_>) -> Result {
         let first = self.script.trim().lines().next().unwrap_or_default();
-        let place = format!("`{first}` on {}", scene.node.name);
-        let (status, stdout, stderr) = match scene.ran {
+        let location = format!("`{first}` on {}", context.node.name);
+        let (status, stdout, stderr) = match context.ran {
             Some(Ran::Ended {
                 status,
                 stdout,
@@ -55,10 +55,10 @@ impl Probe for CommandProbe {
             }) => (*status, stdout, stderr),
             Some(Ran::TooLong(seconds)) => {
                 let found = format!("it was still running after {seconds} s");
-                return Err(Outcome::failed(place, found, "it to finish"));
+                return Err(Outcome::failed(location, found, "it to finish"));
             }
-            Some(Ran::Not(reason)) => return Err(Outcome::could_not_look(place, reason)),
-            None => return Err(Outcome::could_not_look(place, "it was not run")),
+            Some(Ran::Not(reason)) => return Err(Outcome::error(location, reason)),
+            None => return Err(Outcome::error(location, "it was not run")),
         };
         if status != self.status {
             let found = match last_line(stderr).or_else(|| last_line(stdout)) {
@@ -66,7 +66,7 @@ impl Probe for CommandProbe {
                 None => format!("exit status {status}"),
             };
             let expected = format!("exit status {}", self.status);
-            return Err(Outcome::failed(place, found, expected));
+            return Err(Outcome::failed(location, found, expected));
         }
         let missing = self
             .prints
@@ -78,7 +78,7 @@ impl Probe for CommandProbe {
                 None => "it printed nothing".to_owned(),
             };
             let expected = format!("a line with `{wanted}`");
-            return Err(Outcome::failed(place, found, expected));
+            return Err(Outcome::failed(location, found, expected));
         }
         Ok(Outcome::passed("it gave the expected result"))
     }

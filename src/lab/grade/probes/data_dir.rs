@@ -10,7 +10,7 @@ use super::{founders, manifest};
 use crate::{
     member::{self, Member},
     node::{Entry, Node},
-    probe::{Probe, Result, SETTLE, Scene, keys_are_as_asked},
+    probe::{Probe, ProbeContext, Result, SETTLE, keys_are_as_asked},
     verdict::Outcome,
 };
 
@@ -89,49 +89,53 @@ impl Probe for DataDirProbe {
         }
     }
 
-    async fn check(&self, scene: &Scene<'_>) -> Result {
+    async fn check(&self, context: &ProbeContext<'_>) -> Result {
         let interest: Vec<String> = self.holds.iter().chain(&self.lacks).cloned().collect();
-        let is_static_pod = match scene.node.entry(manifest::ETCD)? {
+        let is_static_pod = match context.node.entry(manifest::ETCD)? {
             Entry::Missing => false,
             Entry::File(..) | Entry::Other(_) => true,
         };
         if self.in_use && is_static_pod {
-            is_mounted(scene, self)?;
+            is_mounted(context, self)?;
         }
         let Member {
             cluster_id: cluster,
             member_id: member,
             keyspace,
             members,
-        } = read(&scene.node, &self.path, &interest)?;
-        let place = scene.node.place(&self.path);
+        } = read(&context.node, &self.path, &interest)?;
+        let location = context.node.location(&self.path);
         if self.in_use {
-            is_open(scene, self).await?;
+            is_open(context, self).await?;
         }
         if !self.owner.is_empty() {
-            belongs_to(scene, self)?;
+            belongs_to(context, self)?;
         }
         if !self.initial_cluster.is_empty()
             && let Err((found, expected)) =
                 founders::are(&members, &self.initial_cluster, &self.token)
         {
-            return Err(Outcome::failed(place, found, expected));
+            return Err(Outcome::failed(location, found, expected));
         }
         // A restore gives new ids, unless it was told the old names, URLs and token. Then
         // the log gives it away: it starts anew while the revisions go on, and no member
         // writes more revisions than it has log entries otherwise.
-        let new_ids = cluster != scene.facts.etcd_cluster_id
-            || !scene.facts.etcd_member_ids.values().any(|id| *id == member);
+        let new_ids = cluster != context.baseline.etcd_cluster_id
+            || !context
+                .baseline
+                .etcd_member_ids
+                .values()
+                .any(|id| *id == member);
         let new_log = (keyspace.consistent_index as i64) + 1 < keyspace.revision;
         if self.restored && !new_ids && !new_log {
             let found = format!("the member {member:x} that the lab started with");
             return Err(Outcome::failed(
-                place,
+                location,
                 found,
                 "a member created by `etcdutl snapshot restore`",
             ));
         }
-        keys_are_as_asked(&place, &keyspace, &self.holds, &self.lacks)?;
+        keys_are_as_asked(&location, &keyspace, &self.holds, &self.lacks)?;
         Ok(Outcome::passed(format!(
             "member {member:x} of cluster {cluster:x}, revision {}",
             keyspace.revision
@@ -159,7 +163,7 @@ pub fn read(node: &Node<'_>, path: &str, interest: &[String]) -> Result<Member> 
             }
             Entry::Missing | Entry::Other(_) => {
                 let found = format!("there is no file {db_path}");
-                return Err(Outcome::failed(node.place(path), found, EXPECTED));
+                return Err(Outcome::failed(node.location(path), found, EXPECTED));
             }
         };
         let wal = Path::new(path).join("member/wal");
@@ -178,53 +182,57 @@ pub fn read(node: &Node<'_>, path: &str, interest: &[String]) -> Result<Member> 
     changed.dedup();
     if changed.len() > 1 {
         let reason = format!("etcd keeps changing it while it is being read: {trouble}");
-        return Err(Outcome::could_not_look(node.place(path), reason));
+        return Err(Outcome::error(node.location(path), reason));
     }
-    Err(Outcome::failed(node.place(path), trouble, EXPECTED))
+    Err(Outcome::failed(node.location(path), trouble, EXPECTED))
 }
 
 /// An etcd process must have the database open. Waits briefly in case it is restarting.
-async fn is_open(scene: &Scene<'_>, probe: &DataDirProbe) -> Result<()> {
+async fn is_open(context: &ProbeContext<'_>, probe: &DataDirProbe) -> Result<()> {
     let path = database(&probe.path);
-    let place = scene.node.place(&path);
+    let location = context.node.location(&path);
     let look = async || {
-        let Entry::File(file, _) = scene.node.entry(&path)? else {
-            return Err(Outcome::failed(&place, "no such file", EXPECTED));
+        let Entry::File(file, _) = context.node.entry(&path)? else {
+            return Err(Outcome::failed(&location, "no such file", EXPECTED));
         };
-        let holders = scene
+        let holders = context
             .node
             .fabric
             .holders(&file)
-            .map_err(|error| Outcome::could_not_look(&place, error.to_string()))?;
+            .map_err(|error| Outcome::error(&location, error.to_string()))?;
         if holders.iter().any(|holder| holder.name == "etcd") {
             return Ok(());
         }
         let found = "no running etcd has it open";
         let expected = format!("etcd to run on {}", probe.path);
-        Err(Outcome::failed(&place, found, expected))
+        Err(Outcome::failed(&location, found, expected))
     };
-    scene.patience.until(SETTLE, look).await
+    context.retry_budget.until(SETTLE, look).await
 }
 
 /// The directory and its database must be the user's.
-fn belongs_to(scene: &Scene<'_>, probe: &DataDirProbe) -> Result<()> {
+fn belongs_to(context: &ProbeContext<'_>, probe: &DataDirProbe) -> Result<()> {
     let wanted = probe.owner.as_str();
-    let users = scene
+    let users = context
         .node
         .text("/etc/passwd")
         .map_err(|outcome| match outcome {
-            Ok(found) => scene.node.blind("/etc/passwd", found),
-            Err(blind) => blind,
+            Ok(found) => context.node.cannot_check("/etc/passwd", found),
+            Err(cannot_check) => cannot_check,
         })?;
     for path in [probe.path.clone(), database(&probe.path)] {
-        let Some(uid) = scene.node.owner(&path)? else {
+        let Some(uid) = context.node.owner(&path)? else {
             continue;
         };
         let name = user_name(&users, uid);
         if name != wanted {
             let found = format!("it belongs to {name}");
             let expected = format!("it to belong to {wanted}");
-            return Err(Outcome::failed(scene.node.place(&path), found, expected));
+            return Err(Outcome::failed(
+                context.node.location(&path),
+                found,
+                expected,
+            ));
         }
     }
     Ok(())
@@ -244,8 +252,8 @@ fn database(dir: &str) -> String {
 }
 
 /// The manifest must give the directory to etcd.
-fn is_mounted(scene: &Scene<'_>, probe: &DataDirProbe) -> Result<()> {
-    let data = manifest::etcd_data(&scene.node)?;
+fn is_mounted(context: &ProbeContext<'_>, probe: &DataDirProbe) -> Result<()> {
+    let data = manifest::etcd_data(&context.node)?;
     let Some(data_dir) = data.data_dir else {
         // Without the flag nobody can tell from the manifest; the ids will.
         return Ok(());
@@ -265,7 +273,7 @@ fn is_mounted(scene: &Scene<'_>, probe: &DataDirProbe) -> Result<()> {
     };
     let expected = format!("etcd to run on {here}");
     Err(Outcome::failed(
-        scene.node.place(&probe.path),
+        context.node.location(&probe.path),
         found,
         expected,
     ))

@@ -91,20 +91,20 @@ impl Field {
     }
 
     /// Fails unless `object` meets the condition. Without a path, every object does.
-    pub fn check(&self, place: &str, object: &Value) -> Result<()> {
+    pub fn check(&self, location: &str, object: &Value) -> Result<()> {
         let path = &self.path;
         if path.is_empty() {
             return Ok(());
         }
         let found = value_at(object, path)
-            .map_err(|reason| Outcome::could_not_look(place, format!("{path}: {reason}")))?;
+            .map_err(|reason| Outcome::error(location, format!("{path}: {reason}")))?;
         let found = match found.as_str() {
             found if self.accepts(found) => return Ok(()),
             "" => format!("it has no {path}"),
             found => format!("{path} is {found}"),
         };
         let expected = format!("{path} to be {}", self.expected());
-        Err(Outcome::failed(place, found, expected))
+        Err(Outcome::failed(location, found, expected))
     }
 }
 

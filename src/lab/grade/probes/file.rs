@@ -8,7 +8,7 @@ use serde::Deserialize;
 
 use crate::{
     node::Entry,
-    probe::{Probe, Result, Scene},
+    probe::{Probe, ProbeContext, Result},
     verdict::Outcome,
 };
 
@@ -49,15 +49,17 @@ impl Probe for FileProbe {
         }
     }
 
-    async fn check(&self, scene: &Scene<'_>) -> Result {
-        let place = scene.node.place(&self.path);
-        let metadata = match scene.node.entry(&self.path)? {
+    async fn check(&self, context: &ProbeContext<'_>) -> Result {
+        let location = context.node.location(&self.path);
+        let metadata = match context.node.entry(&self.path)? {
             Entry::Missing if self.exists => {
-                return Err(Outcome::failed(place, "no such file", "a file"));
+                return Err(Outcome::failed(location, "no such file", "a file"));
             }
             Entry::Missing => return Ok(Outcome::passed("no such file")),
-            _ if !self.exists => return Err(Outcome::failed(place, "it exists", "it to be gone")),
-            Entry::Other(what) => return Err(Outcome::failed(place, what, "a file")),
+            _ if !self.exists => {
+                return Err(Outcome::failed(location, "it exists", "it to be gone"));
+            }
+            Entry::Other(what) => return Err(Outcome::failed(location, what, "a file")),
             Entry::File(_, metadata) => metadata,
         };
         if let Ok(wanted) = u32::from_str_radix(&self.mode, 8) {
@@ -65,19 +67,19 @@ impl Probe for FileProbe {
             if mode != wanted {
                 let found = format!("the mode {mode:04o}");
                 return Err(Outcome::failed(
-                    place,
+                    location,
                     found,
                     format!("the mode {wanted:04o}"),
                 ));
             }
         }
         if !self.lines.is_empty() {
-            let text = scene
+            let text = context
                 .node
                 .text(&self.path)
                 .map_err(|outcome| match outcome {
-                    Ok(found) => Outcome::failed(&place, found, "a text file"),
-                    Err(blind) => blind,
+                    Ok(found) => Outcome::failed(&location, found, "a text file"),
+                    Err(cannot_check) => cannot_check,
                 })?;
             let missing = self
                 .lines
@@ -85,7 +87,7 @@ impl Probe for FileProbe {
                 .find(|wanted| !text.lines().any(|line| line.trim() == wanted.trim()));
             if let Some(line) = missing {
                 return Err(Outcome::failed(
-                    place,
+                    location,
                     format!("no line `{line}`"),
                     "that line",
                 ));

@@ -5,7 +5,7 @@ use serde::Deserialize;
 
 use crate::{
     logs,
-    probe::{Probe, Result, Scene},
+    probe::{Probe, ProbeContext, Result},
     verdict::Outcome,
 };
 
@@ -25,33 +25,33 @@ impl Probe for HandoverProbe {
         format!("leadership was handed over to {}", self.to)
     }
 
-    async fn check(&self, scene: &Scene<'_>) -> Result {
+    async fn check(&self, context: &ProbeContext<'_>) -> Result {
         let expected = format!("the previous leader to hand over to {}", self.to);
-        let address = *scene.addresses.get(&self.to).unwrap_or(&scene.address);
-        let place = format!("https://{address}:2379");
-        let identity = scene.identity(address).await.map_err(|reason| {
-            Outcome::could_not_look(&place, format!("etcd does not answer: {reason}"))
+        let address = *context.addresses.get(&self.to).unwrap_or(&context.address);
+        let location = format!("https://{address}:2379");
+        let identity = context.identity(address).await.map_err(|reason| {
+            Outcome::error(&location, format!("etcd does not answer: {reason}"))
         })?;
         let leader = identity
             .members
             .iter()
             .find(|member| member.id == identity.leader);
         let Some(leader) = leader else {
-            return Err(Outcome::failed(place, "no leader", expected));
+            return Err(Outcome::failed(location, "no leader", expected));
         };
         if leader.name != self.to {
             let found = format!("{} is the leader", leader.name);
-            return Err(Outcome::failed(place, found, expected));
+            return Err(Outcome::failed(location, found, expected));
         }
         let mut terms = Vec::new();
-        for node in scene.nodes() {
+        for node in context.nodes() {
             for line in logs::etcd_lines(&node, "received MsgTimeoutNow from ")? {
                 terms.extend(line["msg"].as_str().and_then(term_after_handover));
             }
         }
         // The term in which the first leader after the lab's start came to lead. Elections
         // after that may have reasons of their own, a slow machine for one.
-        let first = scene.facts.raft_term + 1;
+        let first = context.baseline.raft_term + 1;
         if terms.contains(&first) {
             let found = format!("the leadership was handed over in term {first}");
             return Ok(Outcome::passed(found));

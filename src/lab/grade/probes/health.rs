@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::{
-    probe::{Probe, Result, SETTLE, Scene},
+    probe::{Probe, ProbeContext, Result, SETTLE},
     verdict::Outcome,
 };
 
@@ -54,51 +54,51 @@ impl Probe for HealthProbe {
         }
     }
 
-    async fn check(&self, scene: &Scene<'_>) -> Result {
+    async fn check(&self, context: &ProbeContext<'_>) -> Result {
         let look = async || match self.component {
-            Component::Etcd => etcd(scene, self).await,
-            Component::ApiServer => api(scene).await,
+            Component::Etcd => etcd(context, self).await,
+            Component::ApiServer => api(context).await,
         };
-        scene.patience.until(SETTLE, look).await
+        context.retry_budget.until(SETTLE, look).await
     }
 }
 
 /// Checks the node's API server or, if it has none, the first control plane's.
-async fn api(scene: &Scene<'_>) -> Result {
-    let own = Cluster::is_control_plane(scene.node.name).then_some(scene.address);
-    let api = own.map_or_else(|| scene.api.clone(), |own| scene.api.at(own));
-    let place = format!("https://{}:6443/readyz", api.address());
+async fn api(context: &ProbeContext<'_>) -> Result {
+    let own = Cluster::is_control_plane(context.node.name).then_some(context.address);
+    let api = own.map_or_else(|| context.api.clone(), |own| context.api.at(own));
+    let location = format!("https://{}:6443/readyz", api.address());
     match api.ready().await {
         Ok(()) => Ok(Outcome::passed("it is ready")),
         Err(reason) => Err(Outcome::failed(
-            place,
+            location,
             reason,
             "an API server that is ready",
         )),
     }
 }
 
-async fn etcd(scene: &Scene<'_>, probe: &HealthProbe) -> Result {
-    let place = format!("https://{}:2379", scene.address);
+async fn etcd(context: &ProbeContext<'_>, probe: &HealthProbe) -> Result {
+    let location = format!("https://{}:2379", context.address);
     let expected = "a healthy etcd";
-    let silent = |reason: String| Outcome::failed(&place, reason, expected);
-    let status = scene.etcd.status(scene.address).await.map_err(silent)?;
+    let silent = |reason: String| Outcome::failed(&location, reason, expected);
+    let status = context.etcd.status(context.address).await.map_err(silent)?;
     if status.leader == 0 {
         return Err(Outcome::failed(
-            place,
+            location,
             "a member without a leader",
             expected,
         ));
     }
     // A read through a quorum, as `endpoint health` makes it.
-    scene
+    context
         .etcd
-        .get(scene.address, "health")
+        .get(context.address, "health")
         .await
         .map_err(silent)?;
     if !status.errors.is_empty() {
         let found = format!("it reports {}", status.errors.join(", "));
-        return Err(Outcome::failed(place, found, "no alarm"));
+        return Err(Outcome::failed(location, found, "no alarm"));
     }
     let limit = u64::from(probe.size_below_mib) << 20;
     let size = u64::try_from(status.db_size).unwrap_or(0);
@@ -109,18 +109,18 @@ async fn etcd(scene: &Scene<'_>, probe: &HealthProbe) -> Result {
             size / 1_048_576
         );
         let expected = format!("less than {} MiB", probe.size_below_mib);
-        return Err(Outcome::failed(place, found, expected));
+        return Err(Outcome::failed(location, found, expected));
     }
     let unknown = |reason| {
         let reason =
             format!("a client without a certificate was neither served nor refused: {reason}");
-        Outcome::could_not_look(&place, reason)
+        Outcome::error(&location, reason)
     };
-    let lets_anyone_read = async || scene.etcd.lets_anyone_read(scene.address).await;
+    let lets_anyone_read = async || context.etcd.lets_anyone_read(context.address).await;
     if probe.refuses_anonymous && lets_anyone_read().await.map_err(unknown)? {
         let found = "anyone can read without a certificate";
         let expected = "clients without a certificate to be rejected";
-        return Err(Outcome::failed(place, found, expected));
+        return Err(Outcome::failed(location, found, expected));
     }
     Ok(Outcome::passed(format!(
         "it answers, database {} KiB, no alarm",

@@ -8,7 +8,7 @@ use super::{data_dir, snapshot};
 use crate::{
     keyspace::{Change, Keyspace},
     node::Entry,
-    probe::{KUBE_SYSTEM, Probe, Result, Scene, stored_uid_is},
+    probe::{KUBE_SYSTEM, Probe, ProbeContext, Result, stored_uid_is},
     verdict::Outcome,
 };
 
@@ -50,7 +50,7 @@ impl Probe for HistoryProbe {
         }
     }
 
-    async fn check(&self, scene: &Scene<'_>) -> Result {
+    async fn check(&self, context: &ProbeContext<'_>) -> Result {
         let mut interest = vec![KUBE_SYSTEM.to_owned()];
         for event in &self.order {
             if let Event::Create(key) | Event::Delete(key) = event {
@@ -59,39 +59,44 @@ impl Probe for HistoryProbe {
         }
         let mut last = None;
         for path in &self.within {
-            match within(scene, self, path, &interest) {
+            match within(context, self, path, &interest) {
                 Ok(outcome) => return Ok(outcome),
                 // A path that could not be checked takes precedence over failures at the others.
                 Err(outcome) => match (&last, &outcome) {
-                    (Some(Outcome::CouldNotLook { .. }), _) => {}
+                    (Some(Outcome::Error { .. }), _) => {}
                     _ => last = Some(outcome),
                 },
             }
         }
-        Err(last.unwrap_or_else(|| Outcome::could_not_look("history", "no path was given")))
+        Err(last.unwrap_or_else(|| Outcome::error("history", "no path was given")))
     }
 }
 
-fn within(scene: &Scene<'_>, probe: &HistoryProbe, path: &str, interest: &[String]) -> Result {
-    let place = scene.node.place(path);
+fn within(
+    context: &ProbeContext<'_>,
+    probe: &HistoryProbe,
+    path: &str,
+    interest: &[String],
+) -> Result {
+    let location = context.node.location(path);
     let expected = "the history of this cluster";
-    let keyspace = match scene.node.entry(path)? {
+    let keyspace = match context.node.entry(path)? {
         Entry::Missing => {
             return Err(Outcome::failed(
-                place,
+                location,
                 "no such file or directory",
                 expected,
             ));
         }
-        Entry::Other(_) => data_dir::read(&scene.node, path, interest)?.keyspace,
-        Entry::File(..) => snapshot::read(&scene.node, path, interest)?,
+        Entry::Other(_) => data_dir::read(&context.node, path, interest)?.keyspace,
+        Entry::File(..) => snapshot::read(&context.node, path, interest)?,
     };
     let own = keyspace
         .value(KUBE_SYSTEM)
-        .is_some_and(|stored| stored_uid_is(stored, &scene.facts.kube_system_uid));
+        .is_some_and(|stored| stored_uid_is(stored, &context.baseline.kube_system_uid));
     if !own {
         return Err(Outcome::failed(
-            place,
+            location,
             "the keyspace of another cluster",
             expected,
         ));
@@ -99,14 +104,14 @@ fn within(scene: &Scene<'_>, probe: &HistoryProbe, path: &str, interest: &[Strin
     let mut after = 0;
     for event in &probe.order {
         after = match event {
-            Event::Create(key) => find(&keyspace, &place, key, Change::Created, after)?,
-            Event::Delete(key) => find(&keyspace, &place, key, Change::Deleted, after)?,
+            Event::Create(key) => find(&keyspace, &location, key, Change::Created, after)?,
+            Event::Delete(key) => find(&keyspace, &location, key, Change::Deleted, after)?,
             Event::Snapshot(file) => {
-                let taken = snapshot::read(&scene.node, file, &[])?.revision;
+                let taken = snapshot::read(&context.node, file, &[])?.revision;
                 if taken < after {
                     let found = format!("{file} was taken at revision {taken}");
                     let expected = format!("a snapshot taken after revision {after}");
-                    return Err(Outcome::failed(place, found, expected));
+                    return Err(Outcome::failed(location, found, expected));
                 }
                 taken
             }
@@ -116,7 +121,7 @@ fn within(scene: &Scene<'_>, probe: &HistoryProbe, path: &str, interest: &[Strin
 }
 
 /// The revision after `after` at which `change` happened to `key`.
-fn find(keyspace: &Keyspace, place: &str, key: &str, change: Change, after: i64) -> Result<i64> {
+fn find(keyspace: &Keyspace, location: &str, key: &str, change: Change, after: i64) -> Result<i64> {
     let matching = |(_, what): &&(i64, Change)| *what == change;
     let changes = keyspace.changes(key);
     if let Some((at, _)) = changes.iter().filter(matching).find(|(at, _)| *at > after) {
@@ -133,7 +138,7 @@ fn find(keyspace: &Keyspace, place: &str, key: &str, change: Change, after: i64)
              {key} was {verb}",
             keyspace.compacted
         );
-        return Err(Outcome::could_not_look(place, reason));
+        return Err(Outcome::error(location, reason));
     }
     let found = match changes.iter().rfind(matching) {
         Some((at, _)) => format!("{key} was {verb} at revision {at}"),
@@ -143,5 +148,5 @@ fn find(keyspace: &Keyspace, place: &str, key: &str, change: Change, after: i64)
         0 => format!("{key} to be {verb}"),
         _ => format!("{key} to be {verb} after revision {after}"),
     };
-    Err(Outcome::failed(place, found, expected))
+    Err(Outcome::failed(location, found, expected))
 }

@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::{
-    probe::{Probe, Result, Scene},
+    probe::{Probe, ProbeContext, Result},
     verdict::Outcome,
 };
 
@@ -46,37 +46,36 @@ impl Probe for KeyProbe {
         }
     }
 
-    async fn check(&self, scene: &Scene<'_>) -> Result {
-        let place = format!("etcd, key {}", self.key);
-        let blind = |reason: String| {
-            Outcome::could_not_look(&place, format!("etcd does not answer: {reason}"))
-        };
+    async fn check(&self, context: &ProbeContext<'_>) -> Result {
+        let location = format!("etcd, key {}", self.key);
+        let cannot_check =
+            |reason: String| Outcome::error(&location, format!("etcd does not answer: {reason}"));
         if self.below {
-            return below(scene, self).await;
+            return below(context, self).await;
         }
-        let found = scene.etcd.get(scene.address, &self.key).await;
-        let pair = match found.map_err(blind)? {
+        let found = context.etcd.get(context.address, &self.key).await;
+        let pair = match found.map_err(cannot_check)? {
             None if !self.exists => return Ok(Outcome::passed("there is no such key")),
             None => {
-                let elsewhere = namesakes(scene, &self.key).await.map_err(blind)?;
+                let elsewhere = namesakes(context, &self.key).await.map_err(cannot_check)?;
                 let found = match elsewhere.as_slice() {
                     [] => "there is no such key".to_owned(),
                     others => format!("there is no such key, but there is {}", others.join(", ")),
                 };
-                return Err(Outcome::failed(place, found, "the key"));
+                return Err(Outcome::failed(location, found, "the key"));
             }
             Some(_) if !self.exists => {
-                return Err(Outcome::failed(place, "the key exists", "it to be gone"));
+                return Err(Outcome::failed(location, "the key exists", "it to be gone"));
             }
             Some(pair) => pair,
         };
-        if self.since_start && pair.create_revision <= scene.facts.revision {
+        if self.since_start && pair.create_revision <= context.baseline.revision {
             let found = format!(
                 "a key created at revision {}, older than this lab (revision {})",
-                pair.create_revision, scene.facts.revision
+                pair.create_revision, context.baseline.revision
             );
             return Err(Outcome::failed(
-                place,
+                location,
                 found,
                 "a key created since the lab started",
             ));
@@ -84,12 +83,12 @@ impl Probe for KeyProbe {
         if !self.value.is_empty() && pair.value[..] != *self.value.as_bytes() {
             let found = format!("the value {}", shown(&pair.value));
             let expected = format!("the value `{}`", self.value);
-            return Err(Outcome::failed(place, found, expected));
+            return Err(Outcome::failed(location, found, expected));
         }
         if pair.version < i64::from(self.written) {
             let found = format!("version {}", pair.version);
             let expected = format!("a key that was written {} times", self.written);
-            return Err(Outcome::failed(place, found, expected));
+            return Err(Outcome::failed(location, found, expected));
         }
         begins_as_asked(&self.starts_with, &self.key, &pair.value)?;
         Ok(Outcome::passed(format!(
@@ -99,18 +98,17 @@ impl Probe for KeyProbe {
     }
 }
 
-async fn below(scene: &Scene<'_>, probe: &KeyProbe) -> Result {
-    let place = format!("etcd, keys under {}", probe.key);
-    let pairs = scene.etcd.below(scene.address, &probe.key, true).await;
-    let pairs = pairs.map_err(|reason| {
-        Outcome::could_not_look(&place, format!("etcd does not answer: {reason}"))
-    })?;
+async fn below(context: &ProbeContext<'_>, probe: &KeyProbe) -> Result {
+    let location = format!("etcd, keys under {}", probe.key);
+    let pairs = context.etcd.below(context.address, &probe.key, true).await;
+    let pairs = pairs
+        .map_err(|reason| Outcome::error(&location, format!("etcd does not answer: {reason}")))?;
     match (pairs.is_empty(), probe.exists) {
-        (true, true) => return Err(Outcome::failed(place, "no keys", "keys")),
+        (true, true) => return Err(Outcome::failed(location, "no keys", "keys")),
         (true, false) => return Ok(Outcome::passed("no keys")),
         (false, false) => {
             let found = format!("matching keys: {}", pairs.len());
-            return Err(Outcome::failed(place, found, "none"));
+            return Err(Outcome::failed(location, found, "none"));
         }
         (false, true) => {}
     }
@@ -137,10 +135,13 @@ fn begins_as_asked(wanted: &str, key: &str, value: &[u8]) -> Result<()> {
 }
 
 /// Other keys whose last part is the same, five at most.
-async fn namesakes(scene: &Scene<'_>, key: &str) -> std::result::Result<Vec<String>, String> {
+async fn namesakes(
+    context: &ProbeContext<'_>,
+    key: &str,
+) -> std::result::Result<Vec<String>, String> {
     let last = |key: &str| key.rsplit('/').next().unwrap_or(key).to_owned();
     let wanted = last(key);
-    let all = scene.etcd.below(scene.address, "", false).await?;
+    let all = context.etcd.below(context.address, "", false).await?;
     let mut found: Vec<String> = all
         .iter()
         .map(|pair| String::from_utf8_lossy(&pair.key).into_owned())

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::flags;
 use crate::{
     node::Node,
-    probe::{Probe, Result, Scene},
+    probe::{Probe, ProbeContext, Result},
     verdict::Outcome,
 };
 
@@ -55,9 +55,9 @@ impl Probe for ManifestProbe {
         }
     }
 
-    async fn check(&self, scene: &Scene<'_>) -> Result {
-        let place = scene.node.place(&self.path);
-        let pod = read(&scene.node, &self.path)?;
+    async fn check(&self, context: &ProbeContext<'_>) -> Result {
+        let location = context.node.location(&self.path);
+        let pod = read(&context.node, &self.path)?;
         if !self.volume.is_empty() {
             let found = host_path(&pod, &self.volume);
             if found.as_deref().map(trim) != Some(trim(&self.host_path)) {
@@ -66,18 +66,18 @@ impl Probe for ManifestProbe {
                     None => format!("there is no hostPath volume {}", self.volume),
                 };
                 let expected = format!("the hostPath {}", self.host_path);
-                return Err(Outcome::failed(place, found, expected));
+                return Err(Outcome::failed(location, found, expected));
             }
         }
         if self.unchanged {
-            is_unchanged(scene, &place, &pod)?;
+            is_unchanged(context, &location, &pod)?;
         }
         let command = command(&pod);
         if let Some(flag) = self.flags.iter().find(|flag| !flags::has(&command, flag)) {
             let name = flag.split('=').next().unwrap_or(flag);
             let found = flags::value_of(&command, name)
                 .map_or_else(|| format!("no {name}"), |value| format!("{name}={value}"));
-            return Err(Outcome::failed(place, found, flag.clone()));
+            return Err(Outcome::failed(location, found, flag.clone()));
         }
         Ok(Outcome::passed("the manifest is correct"))
     }
@@ -94,18 +94,22 @@ pub fn all(node: &Node<'_>) -> Vec<(String, Value)> {
     NAMES
         .into_iter()
         .map(|name| format!("/etc/kubernetes/manifests/{name}.yaml"))
-        .filter_map(|path| Some((node.place(&path), read(node, &path).ok()?)))
+        .filter_map(|path| Some((node.location(&path), read(node, &path).ok()?)))
         .collect()
 }
 
-fn is_unchanged(scene: &Scene<'_>, place: &str, pod: &Value) -> Result<()> {
-    let Some(before) = scene.facts.manifests.get(place) else {
+fn is_unchanged(context: &ProbeContext<'_>, location: &str, pod: &Value) -> Result<()> {
+    let Some(before) = context.baseline.manifests.get(location) else {
         let reason = "it did not exist when the lab started";
-        return Err(Outcome::could_not_look(place, reason));
+        return Err(Outcome::error(location, reason));
     };
     match difference(before, pod, "") {
         None => Ok(()),
-        Some(difference) => Err(Outcome::failed(place, difference, "the original manifest")),
+        Some(difference) => Err(Outcome::failed(
+            location,
+            difference,
+            "the original manifest",
+        )),
     }
 }
 
@@ -204,15 +208,15 @@ pub fn etcd_data(node: &Node<'_>) -> Result<EtcdData> {
 fn read(node: &Node<'_>, path: &str) -> Result<Value> {
     let expected = "the manifest of a static Pod";
     let text = node.text(path).map_err(|outcome| match outcome {
-        Ok(found) => Outcome::failed(node.place(path), found, expected),
-        Err(blind) => blind,
+        Ok(found) => Outcome::failed(node.location(path), found, expected),
+        Err(cannot_check) => cannot_check,
     })?;
     let mut documents = go::yaml::parse_documents(&text)
-        .map_err(|error| Outcome::failed(node.place(path), error.to_string(), expected))?;
+        .map_err(|error| Outcome::failed(node.location(path), error.to_string(), expected))?;
     match documents.pop() {
         Some(pod) if documents.is_empty() => Ok(pod),
         _ => Err(Outcome::failed(
-            node.place(path),
+            node.location(path),
             "not exactly one YAML document",
             expected,
         )),

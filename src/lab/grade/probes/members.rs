@@ -10,7 +10,7 @@ use wire::etcdserverpb::Member;
 use crate::{
     live::{Identity, refuses},
     logs,
-    probe::{Probe, Result, Scene},
+    probe::{Probe, ProbeContext, Result},
     verdict::Outcome,
 };
 
@@ -95,16 +95,16 @@ impl Probe for MembersProbe {
         }
     }
 
-    async fn check(&self, scene: &Scene<'_>) -> Result {
-        let look = async || look_once(scene, self).await;
-        scene.patience.until(SETTLE, look).await
+    async fn check(&self, context: &ProbeContext<'_>) -> Result {
+        let look = async || look_once(context, self).await;
+        context.retry_budget.until(SETTLE, look).await
     }
 }
 
-async fn look_once(scene: &Scene<'_>, probe: &MembersProbe) -> Result {
-    let place = format!("https://{}:{CLIENT_PORT}", scene.address);
-    let identity = ask(scene, scene.address, &place).await?;
-    let failed = |found: String, expected: String| Err(Outcome::failed(&place, found, expected));
+async fn look_once(context: &ProbeContext<'_>, probe: &MembersProbe) -> Result {
+    let location = format!("https://{}:{CLIENT_PORT}", context.address);
+    let identity = ask(context, context.address, &location).await?;
+    let failed = |found: String, expected: String| Err(Outcome::failed(&location, found, expected));
     let (learners, voters): (Vec<&Member>, Vec<&Member>) =
         identity.members.iter().partition(|one| one.is_learner);
     if voters.len() != probe.count as usize {
@@ -128,8 +128,8 @@ async fn look_once(scene: &Scene<'_>, probe: &MembersProbe) -> Result {
         let found = format!("the members are {}", names(&voters));
         return failed(found, format!("a member called {name}"));
     }
-    are_those_asked_for(scene, probe, &identity, &place)?;
-    have_learned(scene, probe, &identity, &place)?;
+    are_those_asked_for(context, probe, &identity, &location)?;
+    have_learned(context, probe, &identity, &location)?;
     if !probe.leader.is_empty() {
         let leads = voters.iter().find(|one| one.id == identity.leader);
         let found = leads.map_or("no leader".to_owned(), |one| {
@@ -142,11 +142,11 @@ async fn look_once(scene: &Scene<'_>, probe: &MembersProbe) -> Result {
     let mut answered = vec![];
     if probe.healthy || probe.same_data {
         for member in &voters {
-            answered.push(answers(scene, member, &identity, &place).await?);
+            answered.push(answers(context, member, &identity, &location).await?);
         }
     }
     if probe.same_data {
-        hold_the_same(scene, &answered, &place).await?;
+        hold_the_same(context, &answered, &location).await?;
     }
     Ok(Outcome::passed(match voters.as_slice() {
         [one] => format!("{} answers", one.name),
@@ -156,16 +156,16 @@ async fn look_once(scene: &Scene<'_>, probe: &MembersProbe) -> Result {
 
 /// Queries a member. A refused connection fails the check, because etcd isn't running. A timeout
 /// could have other causes.
-async fn ask(scene: &Scene<'_>, address: Ipv4Addr, place: &str) -> Result<Identity> {
-    match scene.etcd.identity(address).await {
+async fn ask(context: &ProbeContext<'_>, address: Ipv4Addr, location: &str) -> Result<Identity> {
+    match context.etcd.identity(address).await {
         Ok(identity) => Ok(identity),
         Err(_) if refuses(address, CLIENT_PORT).await => Err(Outcome::failed(
-            place,
+            location,
             format!("nothing listens on {address}:{CLIENT_PORT} (connection refused)"),
             "a running etcd",
         )),
-        Err(reason) => Err(Outcome::could_not_look(
-            place,
+        Err(reason) => Err(Outcome::error(
+            location,
             format!("etcd does not answer: {reason}"),
         )),
     }
@@ -173,13 +173,13 @@ async fn ask(scene: &Scene<'_>, address: Ipv4Addr, place: &str) -> Result<Identi
 
 /// Compares the cluster and member IDs with the initial state.
 fn are_those_asked_for(
-    scene: &Scene<'_>,
+    context: &ProbeContext<'_>,
     probe: &MembersProbe,
     identity: &Identity,
-    place: &str,
+    location: &str,
 ) -> Result<()> {
-    let failed = |found: String, expected: &str| Err(Outcome::failed(place, found, expected));
-    if probe.restored && identity.cluster_id == scene.facts.etcd_cluster_id {
+    let failed = |found: String, expected: &str| Err(Outcome::failed(location, found, expected));
+    if probe.restored && identity.cluster_id == context.baseline.etcd_cluster_id {
         let found = format!(
             "the cluster {:x} that the lab started with",
             identity.cluster_id
@@ -203,7 +203,7 @@ fn are_those_asked_for(
     }
     let id_now = |name: &String| identity.members.iter().find(|one| one.name == *name);
     for name in &probe.replaced {
-        let before = scene.facts.etcd_member_ids.get(name);
+        let before = context.baseline.etcd_member_ids.get(name);
         match id_now(name) {
             None => {
                 let found = format!("no member is called {name}");
@@ -217,7 +217,7 @@ fn are_those_asked_for(
         }
     }
     for name in &probe.kept {
-        let before = scene.facts.etcd_member_ids.get(name);
+        let before = context.baseline.etcd_member_ids.get(name);
         if id_now(name).map(|now| &now.id) != before {
             let found = match id_now(name) {
                 Some(now) => format!("{name} is the member {:x}", now.id),
@@ -231,16 +231,16 @@ fn are_those_asked_for(
 
 /// Members log who joins them, and as what (etcd 3.5.16, `server/etcdserver/server.go`).
 fn have_learned(
-    scene: &Scene<'_>,
+    context: &ProbeContext<'_>,
     probe: &MembersProbe,
     identity: &Identity,
-    place: &str,
+    location: &str,
 ) -> Result<()> {
     for name in &probe.learned {
         let id = identity.members.iter().find(|one| one.name == *name);
         let id = id.map(|one| format!("{:x}", one.id)).unwrap_or_default();
         let mut joined = false;
-        for node in scene.nodes() {
+        for node in context.nodes() {
             let lines = logs::etcd_lines(&node, "ConfChangeAddLearnerNode")?;
             joined |= lines
                 .iter()
@@ -249,7 +249,7 @@ fn have_learned(
         if !joined {
             let found = format!("{name} joined directly as a voting member");
             let expected = "a member that joined as a learner and was promoted";
-            return Err(Outcome::failed(place, found, expected));
+            return Err(Outcome::failed(location, found, expected));
         }
     }
     Ok(())
@@ -258,15 +258,15 @@ fn have_learned(
 /// A member that `asked` knows must answer, as one of the same cluster and with the same
 /// leader.
 async fn answers(
-    scene: &Scene<'_>,
+    context: &ProbeContext<'_>,
     member: &Member,
     asked: &Identity,
-    place: &str,
+    location: &str,
 ) -> Result<(String, Ipv4Addr, i64)> {
     let expected = "all members healthy";
-    let failed = |found: String| Outcome::failed(place, found, expected);
+    let failed = |found: String| Outcome::failed(location, found, expected);
     let urls = &member.client_ur_ls;
-    let Some(address) = urls.iter().find_map(|url| address(scene, url)) else {
+    let Some(address) = urls.iter().find_map(|url| address(context, url)) else {
         return Err(failed(match urls.as_slice() {
             [] => format!(
                 "the member {:x} has no client URL: it never started",
@@ -279,7 +279,7 @@ async fn answers(
             ),
         }));
     };
-    let own = scene.etcd.identity(address).await.map_err(|reason| {
+    let own = context.etcd.identity(address).await.map_err(|reason| {
         failed(format!(
             "the member {} does not answer: {reason}",
             member.name
@@ -299,17 +299,17 @@ async fn answers(
 
 /// Compares the members' hashes at the latest revision that all have reached.
 async fn hold_the_same(
-    scene: &Scene<'_>,
+    context: &ProbeContext<'_>,
     members: &[(String, Ipv4Addr, i64)],
-    place: &str,
+    location: &str,
 ) -> Result<()> {
     let revision = members.iter().map(|(_, _, own)| *own).min().unwrap_or(0);
     let mut hashes = Vec::new();
     for (name, address, _) in members {
-        let hash = scene.etcd.hash_kv(*address, revision).await;
+        let hash = context.etcd.hash_kv(*address, revision).await;
         let hash = hash.map_err(|reason| {
-            Outcome::could_not_look(
-                place,
+            Outcome::error(
+                location,
                 format!("{name} returned no hash of its data: {reason}"),
             )
         })?;
@@ -323,12 +323,12 @@ async fn hold_the_same(
     let comparable = hashes.iter().all(|(_, (_, from))| *from == hashes[0].1.1);
     if !comparable {
         let reason = "the members are currently compacted to different revisions";
-        return Err(Outcome::could_not_look(place, reason));
+        return Err(Outcome::error(location, reason));
     }
     match hashes.iter().find(|(_, (other, _))| other != hash) {
         None => Ok(()),
         Some((other, _)) => Err(Outcome::failed(
-            place,
+            location,
             format!("{first} and {other} hold different data at revision {revision}"),
             "the same data on all members",
         )),
@@ -359,10 +359,10 @@ fn names(members: &[&Member]) -> String {
 }
 
 /// The IP address of a client URL, resolving node names. `None` if it is unknown or loopback.
-pub fn address(scene: &Scene<'_>, url: &str) -> Option<Ipv4Addr> {
+pub fn address(context: &ProbeContext<'_>, url: &str) -> Option<Ipv4Addr> {
     let rest = url.split("://").nth(1)?;
     let host = rest.rsplit_once(':').map_or(rest, |(host, _)| host);
-    let named = || scene.addresses.get(host).copied();
+    let named = || context.addresses.get(host).copied();
     host.parse()
         .ok()
         .or_else(named)

@@ -31,7 +31,7 @@ use sandbox::Exec;
 use serde_json::Value;
 
 use crate::{
-    probe::{Probe, Result, Scene},
+    probe::{Probe, ProbeContext, Result},
     verdict::Outcome,
 };
 
@@ -65,7 +65,7 @@ type Checking<'a> = Pin<Box<dyn Future<Output = Result> + 'a>>;
 struct Kind {
     syntax: ProbeSyntax,
     command: fn(&Value) -> Option<(Exec, u32)>,
-    check: for<'a> fn(&'a Value, &'a Scene<'a>) -> Checking<'a>,
+    check: for<'a> fn(&'a Value, &'a ProbeContext<'a>) -> Checking<'a>,
 }
 
 impl Kind {
@@ -81,11 +81,11 @@ impl Kind {
                 },
             },
             command: |keys| P::deserialize(keys).ok()?.command(),
-            check: |keys, scene| {
+            check: |keys, context| {
                 Box::pin(async move {
                     match P::deserialize(keys) {
-                        Ok(probe) => probe.check(scene).await,
-                        Err(error) => Err(Outcome::could_not_look(P::KEY, error.to_string())),
+                        Ok(probe) => probe.check(context).await,
+                        Err(error) => Err(Outcome::error(P::KEY, error.to_string())),
                     }
                 })
             },
@@ -111,11 +111,11 @@ pub fn command_for(check: &Check) -> Option<(Exec, u32)> {
 }
 
 /// Runs the probe of `check`.
-pub async fn run(check: &Check, scene: &Scene<'_>) -> Outcome {
+pub async fn run(check: &Check, context: &ProbeContext<'_>) -> Outcome {
     let Some((kind, keys)) = find(check) else {
-        return Outcome::could_not_look(&check.name, "unknown probe");
+        return Outcome::error(&check.name, "unknown probe");
     };
-    match (kind.check)(keys, scene).await {
+    match (kind.check)(keys, context).await {
         Ok(outcome) | Err(outcome) => outcome,
     }
 }

@@ -13,7 +13,7 @@ use super::{field::Field, snapshot};
 use crate::{
     live::Found,
     node::Node,
-    probe::{Probe, Result, SETTLE, Scene, stored_uid_is, uid},
+    probe::{Probe, ProbeContext, Result, SETTLE, stored_uid_is, uid},
     verdict::Outcome,
 };
 
@@ -83,47 +83,51 @@ impl Probe for ObjectProbe {
         }
     }
 
-    async fn check(&self, scene: &Scene<'_>) -> Result {
-        let place = place(&self.namespace, &self.reference);
+    async fn check(&self, context: &ProbeContext<'_>) -> Result {
+        let location = location(&self.namespace, &self.reference);
         let (kind, name) = self
             .reference
             .split_once('/')
             .unwrap_or((&self.reference, ""));
-        let resource = find_kind(scene, kind, &place).await?;
+        let resource = find_kind(context, kind, &location).await?;
         let path = resource.path(&self.namespace, name);
         // Pods become ready, and start anew after a restore; nothing else is waited for.
-        let get = async || match scene.api.get(&path).await {
+        let get = async || match context.api.get(&path).await {
             Ok(Found::Object(object)) if self.exists && !is_ready(self, &object) => {
                 let found = format!("{} ready", ready(&object));
                 let expected = format!("{} ready", self.ready);
-                Err(Outcome::failed(&place, found, expected))
+                Err(Outcome::failed(&location, found, expected))
             }
             other => Ok(other),
         };
-        let found = scene.patience.until(SETTLE, get).await?;
-        let object = match found.map_err(|reason| Outcome::could_not_look(&place, reason))? {
+        let found = context.retry_budget.until(SETTLE, get).await?;
+        let object = match found.map_err(|reason| Outcome::error(&location, reason))? {
             Found::Missing if self.exists => {
-                return Err(Outcome::failed(place, "it does not exist", "it to exist"));
+                return Err(Outcome::failed(
+                    location,
+                    "it does not exist",
+                    "it to exist",
+                ));
             }
             Found::Missing => {
-                let listed = lists_it(scene, &resource.path(&self.namespace, ""), name).await;
+                let listed = lists_it(context, &resource.path(&self.namespace, ""), name).await;
                 let remark = cache_remark(kind, false, listed);
                 return Ok(Outcome::passed(format!("it does not exist{remark}")));
             }
             Found::Object(_) if !self.exists => {
-                return Err(Outcome::failed(place, "it exists", "it to be gone"));
+                return Err(Outcome::failed(location, "it exists", "it to be gone"));
             }
             Found::Object(object) => object,
         };
         let key = resource.key(&self.namespace, name);
         if !self.same_as_in.is_empty() {
-            is_the_one_in(scene, self, &place, &key, &object)?;
+            is_the_one_in(context, self, &location, &key, &object)?;
         }
-        self.field.check(&place, &object)?;
+        self.field.check(&location, &object)?;
         if self.since_start {
-            check_since_start(scene, &self.field, &place, &key).await?;
+            check_since_start(context, &self.field, &location, &key).await?;
         }
-        let listed = lists_it(scene, &resource.path(&self.namespace, ""), name).await;
+        let listed = lists_it(context, &resource.path(&self.namespace, ""), name).await;
         let remark = cache_remark(kind, true, listed);
         Ok(Outcome::passed(format!("it exists and is correct{remark}")))
     }
@@ -131,21 +135,25 @@ impl Probe for ObjectProbe {
 
 /// A built-in kind, or a custom one by the name of its definition. A missing definition fails even
 /// a check that an object is gone, so that a misspelt kind can't pass.
-async fn find_kind(scene: &Scene<'_>, kind: &str, place: &str) -> Result<Arc<Resource>> {
+async fn find_kind(
+    context: &ProbeContext<'_>,
+    kind: &str,
+    location: &str,
+) -> Result<Arc<Resource>> {
     if let Some(builtin) = Registry::builtin().by_name(kind) {
         return Ok(Arc::clone(builtin));
     }
-    let found = scene
+    let found = context
         .api
         .get(&CUSTOM_RESOURCE_DEFINITIONS.path("", kind))
         .await;
-    let served = match found.map_err(|reason| Outcome::could_not_look(place, reason))? {
+    let served = match found.map_err(|reason| Outcome::error(location, reason))? {
         Found::Object(definition) => kube_api::resources::custom::served(&definition),
         Found::Missing => Vec::new(),
     };
     served.into_iter().next().map(Arc::new).ok_or_else(|| {
         let expected = format!("an established CustomResourceDefinition {kind}");
-        Outcome::failed(place, "the cluster does not serve this kind", expected)
+        Outcome::failed(location, "the cluster does not serve this kind", expected)
     })
 }
 
@@ -195,8 +203,8 @@ pub fn validate_ready(table: &Table<'_>, reference: &str, ready: &str) {
 
 /// Whether the object appears in its list; `None` if listing fails. This doesn't affect the
 /// verdict: a single object is read from etcd, but a list from the watch cache.
-async fn lists_it(scene: &Scene<'_>, collection: &str, name: &str) -> Option<bool> {
-    let Ok(Found::Object(list)) = scene.api.get(collection).await else {
+async fn lists_it(context: &ProbeContext<'_>, collection: &str, name: &str) -> Option<bool> {
+    let Ok(Found::Object(list)) = context.api.get(collection).await else {
         return None;
     };
     let items = list["items"].as_array()?;
@@ -219,7 +227,7 @@ fn cache_remark(kind: &str, exists: bool, listed: Option<bool>) -> String {
 }
 
 /// Names an object in a report.
-pub fn place(namespace: &str, reference: &str) -> String {
+pub fn location(namespace: &str, reference: &str) -> String {
     let parts = reference.split_once('/');
     let resource = parts.and_then(|(kind, _)| Registry::builtin().by_name(kind));
     match namespace.is_empty() || resource.is_some_and(|resource| !resource.namespaced) {
@@ -229,14 +237,18 @@ pub fn place(namespace: &str, reference: &str) -> String {
 }
 
 /// Gets `kind/name`. Fails if it doesn't exist.
-pub async fn get(scene: &Scene<'_>, namespace: &str, reference: &str) -> Result<Value> {
-    let place = place(namespace, reference);
+pub async fn get(context: &ProbeContext<'_>, namespace: &str, reference: &str) -> Result<Value> {
+    let location = location(namespace, reference);
     let (kind, name) = reference.split_once('/').unwrap_or((reference, ""));
-    let resource = find_kind(scene, kind, &place).await?;
-    match scene.api.get(&resource.path(namespace, name)).await {
+    let resource = find_kind(context, kind, &location).await?;
+    match context.api.get(&resource.path(namespace, name)).await {
         Ok(Found::Object(object)) => Ok(*object),
-        Ok(Found::Missing) => Err(Outcome::failed(place, "it does not exist", "it to exist")),
-        Err(reason) => Err(Outcome::could_not_look(place, reason)),
+        Ok(Found::Missing) => Err(Outcome::failed(
+            location,
+            "it does not exist",
+            "it to exist",
+        )),
+        Err(reason) => Err(Outcome::error(location, reason)),
     }
 }
 
@@ -244,42 +256,52 @@ pub async fn get(scene: &Scene<'_>, namespace: &str, reference: &str) -> Result<
 const MAX_VERSIONS: usize = 2000;
 
 /// Checks every version of the object at `key`, back to the one that the lab started with.
-async fn check_since_start(scene: &Scene<'_>, field: &Field, place: &str, key: &str) -> Result<()> {
-    let blind = |reason: String| Outcome::could_not_look(place, reason);
-    let start = scene.facts.revision;
+async fn check_since_start(
+    context: &ProbeContext<'_>,
+    field: &Field,
+    location: &str,
+    key: &str,
+) -> Result<()> {
+    let cannot_check = |reason: String| Outcome::error(location, reason);
+    let start = context.baseline.revision;
     let mut revision = 0;
     for _ in 0..MAX_VERSIONS {
-        let stored = scene.etcd.get_at(scene.address, key, revision).await;
-        let stored = stored.map_err(blind)?;
+        let stored = context.etcd.get_at(context.address, key, revision).await;
+        let stored = stored.map_err(cannot_check)?;
         let Some(stored) = stored.filter(|stored| stored.create_revision <= start) else {
             let found = "it was created after the lab started";
-            return Err(Outcome::failed(place, found, "the original object"));
+            return Err(Outcome::failed(location, found, "the original object"));
         };
         let object = serde_json::from_slice(&stored.value)
-            .map_err(|_| blind(format!("{key} is not stored as JSON")))?;
-        let then = format!("{place}, earlier (etcd revision {})", stored.mod_revision);
+            .map_err(|_| cannot_check(format!("{key} is not stored as JSON")))?;
+        let then = format!(
+            "{location}, earlier (etcd revision {})",
+            stored.mod_revision
+        );
         field.check(&then, &object)?;
         if field.path.is_empty() || stored.mod_revision <= start {
             return Ok(());
         }
         revision = stored.mod_revision - 1;
     }
-    Err(blind(format!("it changed more than {MAX_VERSIONS} times")))
+    Err(cannot_check(format!(
+        "it changed more than {MAX_VERSIONS} times"
+    )))
 }
 
 /// The object must be the very one that a snapshot holds.
 fn is_the_one_in(
-    scene: &Scene<'_>,
+    context: &ProbeContext<'_>,
     probe: &ObjectProbe,
-    place: &str,
+    location: &str,
     key: &str,
     object: &Value,
 ) -> Result<()> {
     let file = &probe.same_as_in;
     let node = Node {
-        fabric: scene.node.fabric,
+        fabric: context.node.fabric,
         name: match probe.snapshot_node.as_str() {
-            "" => scene.node.name,
+            "" => context.node.name,
             other => other,
         },
     };
@@ -290,7 +312,7 @@ fn is_the_one_in(
             probe.reference
         );
         return Err(Outcome::failed(
-            place,
+            location,
             found,
             format!("the object from {file}"),
         ));
@@ -301,7 +323,7 @@ fn is_the_one_in(
             uid(object)
         );
         return Err(Outcome::failed(
-            place,
+            location,
             found,
             format!("the object from {file}"),
         ));

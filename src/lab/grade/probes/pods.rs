@@ -11,7 +11,7 @@ use serde_json::Value;
 use super::{command::last_line, field::Field, object};
 use crate::{
     live::Found,
-    probe::{Probe, Result, SETTLE, Scene},
+    probe::{Probe, ProbeContext, Result, SETTLE},
     verdict::Outcome,
 };
 
@@ -76,20 +76,20 @@ impl Probe for PodsProbe {
         }
     }
 
-    async fn check(&self, scene: &Scene<'_>) -> Result {
+    async fn check(&self, context: &ProbeContext<'_>) -> Result {
         // Only readiness is worth waiting for.
-        let settled = async || match find(scene, &self.namespace, &self.reference).await {
+        let settled = async || match find(context, &self.namespace, &self.reference).await {
             Ok(pods) => self.check_ready(&pods).map(|()| Ok(pods)),
             other => Ok(other),
         };
-        let pods = scene.patience.until(SETTLE, settled).await??;
+        let pods = context.retry_budget.until(SETTLE, settled).await??;
         for pod in &pods {
-            self.field.check(&place(pod), pod)?;
+            self.field.check(&location(pod), pod)?;
             if !self.logs.is_empty() {
-                self.check_log(scene, pod).await?;
+                self.check_log(context, pod).await?;
             }
             if !self.exec.is_empty() {
-                self.check_exec(scene, pod).await?;
+                self.check_exec(context, pod).await?;
             }
         }
         let names: Vec<_> = pods.iter().map(name).collect();
@@ -109,12 +109,12 @@ impl PodsProbe {
             Some(pod) => format!("{ready} Pods ready ({}: {})", name(pod), state(pod)),
             None => format!("{ready} Pods ready"),
         };
-        let place = object::place(&self.namespace, &self.reference);
-        Err(Outcome::failed(place, found, &self.ready))
+        let location = object::location(&self.namespace, &self.reference);
+        Err(Outcome::failed(location, found, &self.ready))
     }
 
-    async fn check_log(&self, scene: &Scene<'_>, pod: &Value) -> Result<()> {
-        let log = log(scene, pod, &self.container, false).await?;
+    async fn check_log(&self, context: &ProbeContext<'_>, pod: &Value) -> Result<()> {
+        let log = log(context, pod, &self.container, false).await?;
         let Some(missing) = self.logs.iter().find(|wanted| !log.contains(*wanted)) else {
             return Ok(());
         };
@@ -123,22 +123,22 @@ impl PodsProbe {
             None => "an empty log".into(),
         };
         let expected = format!("a line with `{missing}`");
-        Err(Outcome::failed(place(pod), found, expected))
+        Err(Outcome::failed(location(pod), found, expected))
     }
 
-    async fn check_exec(&self, scene: &Scene<'_>, pod: &Value) -> Result<()> {
+    async fn check_exec(&self, context: &ProbeContext<'_>, pod: &Value) -> Result<()> {
         let mut target = subresource(pod, "exec", &self.container, &["/state/running"])?;
         target = target.with("stdout", "true").with("stderr", "true");
         for word in &self.exec {
             target = target.with("command", word);
         }
-        let ran = scene.api.exec(&target.finish()).await;
-        let ran = ran.map_err(|reason| Outcome::could_not_look(place(pod), reason))?;
+        let ran = context.api.exec(&target.finish()).await;
+        let ran = ran.map_err(|reason| Outcome::error(location(pod), reason))?;
         let command = self.exec.join(" ");
         let last = last_line(&ran.output);
         if let Some(failure) = ran.failure {
             let found = format!("`{command}` failed: {}", last.unwrap_or(failure));
-            return Err(Outcome::failed(place(pod), found, "it to succeed"));
+            return Err(Outcome::failed(location(pod), found, "it to succeed"));
         }
         let is_missing = |wanted: &&String| !ran.output.lines().any(|line| line.trim() == *wanted);
         let Some(missing) = self.prints.iter().find(is_missing) else {
@@ -146,7 +146,11 @@ impl PodsProbe {
         };
         let printed = last.map_or("nothing".into(), |line| format!("`{line}`"));
         let found = format!("`{command}` printed {printed}");
-        Err(Outcome::failed(place(pod), found, format!("`{missing}`")))
+        Err(Outcome::failed(
+            location(pod),
+            found,
+            format!("`{missing}`"),
+        ))
     }
 }
 
@@ -163,15 +167,19 @@ pub fn require_workload(table: &Table<'_>, key: &str, reference: &str) {
 }
 
 /// The Pods of `kind/name` that count for [`PodsProbe`]. Fails if there are none.
-pub async fn find(scene: &Scene<'_>, namespace: &str, reference: &str) -> Result<Vec<Value>> {
-    let place = object::place(namespace, reference);
-    let owner = object::get(scene, namespace, reference).await?;
+pub async fn find(
+    context: &ProbeContext<'_>,
+    namespace: &str,
+    reference: &str,
+) -> Result<Vec<Value>> {
+    let location = object::location(namespace, reference);
+    let owner = object::get(context, namespace, reference).await?;
     let mut pods = if owner["kind"] == "Pod" {
         vec![owner]
     } else {
         let selector = selector_text(&owner["spec"]["selector"]);
         let target = Target::new(PODS.path(namespace, "")).with("labelSelector", &selector);
-        match scene.api.get(&target.finish()).await {
+        match context.api.get(&target.finish()).await {
             Ok(Found::Object(pods)) => {
                 // Evicted and rejected Pods stay around after they have been replaced.
                 let counts = |pod: &&Value| text(pod, "status.phase") != "Failed";
@@ -182,13 +190,13 @@ pub async fn find(scene: &Scene<'_>, namespace: &str, reference: &str) -> Result
                     .collect()
             }
             Ok(Found::Missing) => Vec::new(),
-            Err(reason) => return Err(Outcome::could_not_look(place, reason)),
+            Err(reason) => return Err(Outcome::error(location, reason)),
         }
     };
     pods.retain(|pod| !deleting(pod));
     match pods.is_empty() {
         true => Err(Outcome::failed(
-            place,
+            location,
             "no Pods, or only failed ones",
             "a Pod",
         )),
@@ -198,7 +206,7 @@ pub async fn find(scene: &Scene<'_>, namespace: &str, reference: &str) -> Result
 
 /// The log of a container's latest or previous run. An empty name means the first container.
 pub async fn log(
-    scene: &Scene<'_>,
+    context: &ProbeContext<'_>,
     pod: &Value,
     container: &str,
     previous: bool,
@@ -210,8 +218,8 @@ pub async fn log(
     ];
     let runs = if previous { &runs[..1] } else { &runs[..] };
     let target = subresource(pod, "log", container, runs)?.with("previous", &previous.to_string());
-    let log = scene.api.text(&target.finish()).await;
-    log.map_err(|reason| Outcome::could_not_look(place(pod), reason))
+    let log = context.api.text(&target.finish()).await;
+    log.map_err(|reason| Outcome::error(location(pod), reason))
 }
 
 /// The URL of a container's subresource. Fails unless its status has one of the pointers `runs`.
@@ -232,7 +240,7 @@ fn subresource(pod: &Value, subresource: &str, container: &str, runs: &[&str]) -
         ["/lastState/terminated"] => format!("a previous run of the container {container}"),
         _ => format!("the container {container} to run"),
     };
-    Err(Outcome::failed(place(pod), found, expected))
+    Err(Outcome::failed(location(pod), found, expected))
 }
 
 fn statuses(pod: &Value) -> impl Iterator<Item = &Value> {
@@ -249,6 +257,6 @@ fn state(pod: &Value) -> &str {
     reason.unwrap_or(text(pod, "status.phase"))
 }
 
-fn place(pod: &Value) -> String {
-    object::place(namespace(pod), &format!("pod/{}", name(pod)))
+fn location(pod: &Value) -> String {
+    object::location(namespace(pod), &format!("pod/{}", name(pod)))
 }

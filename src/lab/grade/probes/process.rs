@@ -7,7 +7,7 @@ use serde::Deserialize;
 
 use super::flags;
 use crate::{
-    probe::{Probe, Result, Scene},
+    probe::{Probe, ProbeContext, Result},
     verdict::Outcome,
 };
 
@@ -39,19 +39,19 @@ impl Probe for ProcessProbe {
         }
     }
 
-    async fn check(&self, scene: &Scene<'_>) -> Result {
-        let place = format!("the processes on {}", scene.node.name);
-        let all = all(scene, &place)?;
+    async fn check(&self, context: &ProbeContext<'_>) -> Result {
+        let location = format!("the processes on {}", context.node.name);
+        let all = all(context, &location)?;
         let found = newest(&all, &self.name);
         let process = match (found, self.running) {
             (None, false) => return Ok(Outcome::passed(format!("{} is not running", self.name))),
             (None, true) => {
                 let found = format!("{} is not running", self.name);
-                return Err(Outcome::failed(place, found, "it to be running"));
+                return Err(Outcome::failed(location, found, "it to be running"));
             }
             (Some(_), false) => {
                 let found = format!("{} is running", self.name);
-                return Err(Outcome::failed(place, found, "none"));
+                return Err(Outcome::failed(location, found, "none"));
             }
             (Some(process), true) => process,
         };
@@ -62,12 +62,12 @@ impl Probe for ProcessProbe {
                 || format!("{} is running without {name}", self.name),
                 |value| format!("{} is running with {name}={value}", self.name),
             );
-            return Err(Outcome::failed(place, found, flag.clone()));
+            return Err(Outcome::failed(location, found, flag.clone()));
         }
         if !self.started_after.is_empty() {
             let Some(other) = newest(&all, &self.started_after) else {
                 let found = format!("{} is not running", self.started_after);
-                return Err(Outcome::failed(place, found, "it to be running"));
+                return Err(Outcome::failed(location, found, "it to be running"));
             };
             if process.started_at < other.started_at {
                 let found = format!(
@@ -75,20 +75,20 @@ impl Probe for ProcessProbe {
                     self.name, self.started_after
                 );
                 let expected = format!("one that was started after {}", self.started_after);
-                return Err(Outcome::failed(place, found, expected));
+                return Err(Outcome::failed(location, found, expected));
             }
         }
         Ok(Outcome::passed(format!("{} is running", self.name)))
     }
 }
 
-/// Every process of the scene's node.
+/// Every process of the check's node.
 ///
 /// # Errors
 /// The grader can't see them.
-pub fn all(scene: &Scene<'_>, place: &str) -> Result<Vec<NodeProcess>> {
-    let seen = scene.node.fabric.node_processes(scene.node.name);
-    seen.map_err(|error| Outcome::could_not_look(place, error.to_string()))
+pub fn all(context: &ProbeContext<'_>, location: &str) -> Result<Vec<NodeProcess>> {
+    let seen = context.node.fabric.node_processes(context.node.name);
+    seen.map_err(|error| Outcome::error(location, error.to_string()))
 }
 
 /// The process of that name that was started last.

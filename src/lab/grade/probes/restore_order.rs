@@ -19,7 +19,7 @@ use super::{data_dir, process};
 use crate::{
     logs,
     node::{Entry, Node},
-    probe::{Probe, Result, Scene},
+    probe::{Probe, ProbeContext, Result},
     verdict::Outcome,
 };
 
@@ -54,30 +54,27 @@ impl Probe for RestoreOrderProbe {
         }
     }
 
-    async fn check(&self, scene: &Scene<'_>) -> Result {
+    async fn check(&self, context: &ProbeContext<'_>) -> Result {
         let names: Vec<&str> = match self.nodes.is_empty() {
-            true => vec![scene.node.name],
+            true => vec![context.node.name],
             false => self.nodes.iter().map(String::as_str).collect(),
         };
         let mut seen = Vec::new();
         for name in names {
             let node = Node {
-                fabric: scene.node.fabric,
+                fabric: context.node.fabric,
                 name,
             };
-            seen.push(Seen::of(scene, &node, self)?);
+            seen.push(Seen::of(context, &node, self)?);
         }
         if seen.iter().all(|node| node.renewed.is_none()) {
             let reason = "it contains no control plane lease to tell the order from";
-            return Err(Outcome::could_not_look(
-                scene.node.place(&self.before),
-                reason,
-            ));
+            return Err(Outcome::error(context.node.location(&self.before), reason));
         }
         match objection(&seen) {
             Some((node, found)) => {
-                let place = format!("{node}:{}", self.restored);
-                Err(Outcome::failed(place, found, EXPECTED))
+                let location = format!("{node}:{}", self.restored);
+                Err(Outcome::failed(location, found, EXPECTED))
             }
             None if seen.len() > 1 => Ok(Outcome::passed(
                 "every API server was stopped before the first restore and started after the last",
@@ -105,14 +102,14 @@ struct Seen {
 impl Seen {
     /// # Errors
     /// The node was not restored, or the grader can't see it.
-    fn of(scene: &Scene<'_>, node: &Node<'_>, probe: &RestoreOrderProbe) -> Result<Self> {
+    fn of(context: &ProbeContext<'_>, node: &Node<'_>, probe: &RestoreOrderProbe) -> Result<Self> {
         let restored = restored_at(node, &probe.restored)?;
-        let place = node.place(&probe.restored);
+        let location = node.location(&probe.restored);
         let mut leases = vec![
             "/registry/leases/kube-system/kube-controller-manager".to_owned(),
             "/registry/leases/kube-system/kube-scheduler".to_owned(),
         ];
-        for name in scene.addresses.keys() {
+        for name in context.addresses.keys() {
             leases.push(format!("/registry/leases/kube-node-lease/{name}"));
         }
         let keyspace = data_dir::read(node, &probe.before, &leases)?.keyspace;
@@ -123,7 +120,7 @@ impl Seen {
         let processes = node
             .fabric
             .node_processes(node.name)
-            .map_err(|error| Outcome::could_not_look(place, error.to_string()))?;
+            .map_err(|error| Outcome::error(location, error.to_string()))?;
         let started = |name| process::newest(&processes, name).map(|found| found.started_at);
         // What runs now may have been started again since.
         let first = logs::etcd_lines(node, STARTING)?
@@ -181,7 +178,7 @@ fn objection(seen: &[Seen]) -> Option<(&str, String)> {
 fn restored_at(node: &Node<'_>, path: &str) -> Result<SystemTime> {
     let missing = || {
         let found = "no directory created by `etcdutl snapshot restore`";
-        Outcome::failed(node.place(path), found, EXPECTED)
+        Outcome::failed(node.location(path), found, EXPECTED)
     };
     // It is called after its term, 1, and its index: one entry for each member.
     let snap = format!("{}/member/snap", path.trim_end_matches('/'));

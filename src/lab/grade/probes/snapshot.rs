@@ -15,7 +15,7 @@ use sha2::{Digest, Sha256};
 use crate::{
     keyspace::{self, Keyspace},
     node::{Entry, Node},
-    probe::{KUBE_SYSTEM, Probe, Result, Scene, keys_are_as_asked, stored_uid_is},
+    probe::{KUBE_SYSTEM, Probe, ProbeContext, Result, keys_are_as_asked, stored_uid_is},
     verdict::Outcome,
 };
 
@@ -63,7 +63,7 @@ impl Probe for SnapshotProbe {
         }
     }
 
-    async fn check(&self, scene: &Scene<'_>) -> Result {
+    async fn check(&self, context: &ProbeContext<'_>) -> Result {
         let interest: Vec<String> = self
             .holds
             .iter()
@@ -71,27 +71,31 @@ impl Probe for SnapshotProbe {
             .cloned()
             .chain([KUBE_SYSTEM.to_owned()])
             .collect();
-        let place = scene.node.place(&self.path);
-        let keyspace = read(&scene.node, &self.path, &interest)?;
+        let location = context.node.location(&self.path);
+        let keyspace = read(&context.node, &self.path, &interest)?;
         let own = keyspace
             .value(KUBE_SYSTEM)
-            .is_some_and(|stored| stored_uid_is(stored, &scene.facts.kube_system_uid));
-        if self.this_cluster.unwrap_or(scene.has_kubernetes) && !own {
+            .is_some_and(|stored| stored_uid_is(stored, &context.baseline.kube_system_uid));
+        if self.this_cluster.unwrap_or(context.has_kubernetes) && !own {
             let found = "an intact snapshot, but from another cluster";
-            return Err(Outcome::failed(place, found, "a snapshot of this cluster"));
+            return Err(Outcome::failed(
+                location,
+                found,
+                "a snapshot of this cluster",
+            ));
         }
-        if self.since_start && keyspace.revision < scene.facts.revision {
+        if self.since_start && keyspace.revision < context.baseline.revision {
             let found = format!(
                 "a snapshot at revision {}, older than this lab (revision {})",
-                keyspace.revision, scene.facts.revision
+                keyspace.revision, context.baseline.revision
             );
             return Err(Outcome::failed(
-                place,
+                location,
                 found,
                 "a snapshot taken since the lab started",
             ));
         }
-        keys_are_as_asked(&place, &keyspace, &self.holds, &self.lacks)?;
+        keys_are_as_asked(&location, &keyspace, &self.holds, &self.lacks)?;
         Ok(Outcome::passed(format!(
             "an intact snapshot at revision {}",
             keyspace.revision
@@ -105,7 +109,7 @@ impl Probe for SnapshotProbe {
 /// An outcome that says why it is not an intact snapshot.
 pub fn read(node: &Node<'_>, path: &str, interest: &[String]) -> Result<Keyspace> {
     let tx = open(node, path)?;
-    let failed = |found| Outcome::failed(node.place(path), found, EXPECTED);
+    let failed = |found| Outcome::failed(node.location(path), found, EXPECTED);
     keyspace::read(&tx, interest).map_err(failed)
 }
 
@@ -115,7 +119,7 @@ pub fn read(node: &Node<'_>, path: &str, interest: &[String]) -> Result<Keyspace
 /// An outcome that says why it is not an intact snapshot.
 pub fn status(node: &Node<'_>, path: &str) -> Result<(u32, i64)> {
     let tx = open(node, path)?;
-    let failed = |found| Outcome::failed(node.place(path), found, EXPECTED);
+    let failed = |found| Outcome::failed(node.location(path), found, EXPECTED);
     let revision = keyspace::read(&tx, &[]).map_err(failed)?.revision;
     let hash = mvcc::hash_db(&tx, false).map_err(|error| failed(error.to_string()))?;
     Ok((hash, revision))
@@ -123,8 +127,8 @@ pub fn status(node: &Node<'_>, path: &str) -> Result<(u32, i64)> {
 
 /// Opens an intact snapshot.
 fn open(node: &Node<'_>, path: &str) -> Result<ReadTx> {
-    let place = node.place(path);
-    let failed = |found: String| Outcome::failed(&place, found, EXPECTED);
+    let location = node.location(path);
+    let failed = |found: String| Outcome::failed(&location, found, EXPECTED);
     // A link is not a backup: it changes or disappears with its target.
     if node.is_link(path) {
         return Err(failed("a symbolic link".into()));
@@ -138,14 +142,14 @@ fn open(node: &Node<'_>, path: &str) -> Result<ReadTx> {
     if length == 0 {
         return Err(failed("an empty file".into()));
     }
-    let blind = |error: io::Error| Outcome::could_not_look(&place, error.to_string());
+    let cannot_check = |error: io::Error| Outcome::error(&location, error.to_string());
     let whole = promised_bytes(&file).map(|database| database.saturating_add(CHECKSUM_BYTES));
     if let Some(whole) = whole.filter(|whole| length < *whole && length + CHECKSUM_BYTES != *whole)
     {
         let found = format!("a truncated snapshot: {length} of {whole} bytes");
         return Err(failed(found));
     }
-    let copy = file.try_clone().map_err(blind)?;
+    let copy = file.try_clone().map_err(cannot_check)?;
     let db = keyspace::open(copy).map_err(|error| {
         let what = guess(&file).map_or_else(
             || match error {
@@ -169,7 +173,7 @@ fn open(node: &Node<'_>, path: &str) -> Result<ReadTx> {
         let found = format!("a file of {length} bytes instead of the snapshot's {whole}");
         return Err(failed(found));
     }
-    if !checksum_holds(&file, length - CHECKSUM_BYTES).map_err(blind)? {
+    if !checksum_holds(&file, length - CHECKSUM_BYTES).map_err(cannot_check)? {
         return Err(failed(
             "a damaged snapshot: its bytes do not match its checksum".into(),
         ));

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::{
-    probe::{Probe, Result, Scene},
+    probe::{Probe, ProbeContext, Result},
     run::Ran,
     verdict::Outcome,
 };
@@ -52,20 +52,20 @@ impl Probe for UnitProbe {
         Some((Exec::new(["/bin/sh", "-c", &script]), 10))
     }
 
-    async fn check(&self, scene: &Scene<'_>) -> Result {
-        let place = format!("the unit {} on {}", self.name, scene.node.name);
-        let text = match scene.ran {
+    async fn check(&self, context: &ProbeContext<'_>) -> Result {
+        let location = format!("the unit {} on {}", self.name, context.node.name);
+        let text = match context.ran {
             Some(Ran::Ended {
                 status: 0, stdout, ..
             }) => stdout,
             Some(Ran::Ended { stdout, .. }) => {
-                return Err(Outcome::could_not_look(place, stdout.trim()));
+                return Err(Outcome::error(location, stdout.trim()));
             }
             Some(Ran::TooLong(_)) => {
-                return Err(Outcome::could_not_look(place, "systemd did not answer"));
+                return Err(Outcome::error(location, "systemd did not answer"));
             }
-            Some(Ran::Not(reason)) => return Err(Outcome::could_not_look(place, reason)),
-            None => return Err(Outcome::could_not_look(place, "systemctl was not run")),
+            Some(Ran::Not(reason)) => return Err(Outcome::error(location, reason)),
+            None => return Err(Outcome::error(location, "systemctl was not run")),
         };
         let state = |name: &str| {
             let line = text.lines().find_map(|line| line.strip_prefix(name));
@@ -77,14 +77,14 @@ impl Probe for UnitProbe {
                 "{} (no such unit file, or a broken one)",
                 state("LoadState")
             );
-            return Err(Outcome::failed(place, found, "a unit that is loaded"));
+            return Err(Outcome::failed(location, found, "a unit that is loaded"));
         }
         let active = state("ActiveState");
         if let Some(wanted) = self.active
             && (active == "active") != wanted
         {
             let expected = if wanted { "active" } else { "not active" };
-            return Err(Outcome::failed(place, active, expected));
+            return Err(Outcome::failed(location, active, expected));
         }
         let file = state("UnitFileState");
         if let Some(wanted) = self.enabled
@@ -98,7 +98,7 @@ impl Probe for UnitProbe {
                 true => "enabled, so that it starts with the node",
                 false => "not enabled",
             };
-            return Err(Outcome::failed(place, found, expected));
+            return Err(Outcome::failed(location, found, expected));
         }
         Ok(Outcome::passed(format!("{active}, {file}")))
     }

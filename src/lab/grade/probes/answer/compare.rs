@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 /// The correct answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Truth {
+pub enum Expected {
     Text(String),
     /// Text that the lab chose, in upper or lower case.
     Fixed(String),
@@ -124,7 +124,7 @@ fn shown(answer: &str) -> String {
     }
 }
 
-impl Truth {
+impl Expected {
     /// Describes what was expected without revealing the answer.
     pub fn asked(&self) -> String {
         match self {
@@ -155,27 +155,29 @@ impl Truth {
 }
 
 /// Why `answer` is wrong; `None` if it is right.
-pub fn objection(truth: &Truth, answer: &str) -> Option<String> {
+pub fn objection(truth: &Expected, answer: &str) -> Option<String> {
     let right = match truth {
-        Truth::Text(text) => unquoted(answer) == *text,
-        Truth::Fixed(text) => unquoted(answer).eq_ignore_ascii_case(text),
-        Truth::Log(all) => return log_objection(all, answer),
-        Truth::Number(number) => unquoted(answer).parse() == Ok(*number),
-        Truth::Path(path) => unquoted(answer).trim_end_matches('/') == path.trim_end_matches('/'),
-        Truth::Version(version) => {
+        Expected::Text(text) => unquoted(answer) == *text,
+        Expected::Fixed(text) => unquoted(answer).eq_ignore_ascii_case(text),
+        Expected::Log(all) => return log_objection(all, answer),
+        Expected::Number(number) => unquoted(answer).parse() == Ok(*number),
+        Expected::Path(path) => {
+            unquoted(answer).trim_end_matches('/') == path.trim_end_matches('/')
+        }
+        Expected::Version(version) => {
             let answer = unquoted(answer);
             answer.trim_start_matches(['v', 'V']) == version.as_str()
         }
-        Truth::Words(all) => {
+        Expected::Words(all) => {
             let wanted: BTreeSet<String> = all.iter().cloned().collect();
             return set_objection(&words(answer), &wanted, answer);
         }
-        Truth::Urls(all) => {
+        Expected::Urls(all) => {
             let wanted = all.iter().map(|one| url(one)).collect();
             let given = words(answer).iter().map(|one| url(one)).collect();
             return set_objection(&given, &wanted, answer);
         }
-        Truth::Ids(all) => {
+        Expected::Ids(all) => {
             let wanted = all.iter().map(|id| format!("{id:x}")).collect();
             let known = |word: &String| all.iter().find(|id| is_id(word, **id));
             let given = words(answer)
@@ -184,13 +186,13 @@ pub fn objection(truth: &Truth, answer: &str) -> Option<String> {
                 .collect();
             return set_objection(&given, &wanted, answer);
         }
-        Truth::OneMember { id, names } => {
+        Expected::OneMember { id, names } => {
             let answer = unquoted(answer);
             let is_name =
                 |name: &String| name.eq_ignore_ascii_case(&answer) || url(name) == url(&answer);
             is_id(&answer, *id) || names.iter().any(is_name)
         }
-        Truth::Sizes(sizes) => {
+        Expected::Sizes(sizes) => {
             let Some(given) = bytes(&unquoted(answer)) else {
                 return Some(format!("{}, which is not a size", shown(answer)));
             };
@@ -199,7 +201,7 @@ pub fn objection(truth: &Truth, answer: &str) -> Option<String> {
                 (given - size).abs() * 100.0 <= size * SIZE_PERCENT as f64
             })
         }
-        Truth::Status { hash, revision } => {
+        Expected::Status { hash, revision } => {
             let has = |wanted: &str| {
                 let mut numbers = answer.split(|letter: char| !letter.is_ascii_alphanumeric());
                 numbers.any(|number| number == wanted)
@@ -211,8 +213,8 @@ pub fn objection(truth: &Truth, answer: &str) -> Option<String> {
             return (!has(&revision.to_string()))
                 .then(|| format!("no mention of the revision {revision}"));
         }
-        Truth::Lines(all) => return lines_objection(all, answer),
-        Truth::Deployment { is_pod } => {
+        Expected::Lines(all) => return lines_objection(all, answer),
+        Expected::Deployment { is_pod } => {
             let answer = answer.to_lowercase();
             let says_pod = answer.contains("pod");
             let says_service = ["service", "systemd", "unit", "external"]
@@ -298,29 +300,33 @@ mod tests {
     #[test]
     fn answers_count_by_what_they_mean() {
         let text = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect();
-        let two = Truth::Urls(text(&["https://10.0.0.1:2379", "https://10.0.0.2:2379"]));
-        let status = Truth::Status {
+        let two = Expected::Urls(text(&["https://10.0.0.1:2379", "https://10.0.0.2:2379"]));
+        let status = Expected::Status {
             hash: 0xfe37,
             revision: 44,
         };
-        let leader = Truth::OneMember {
+        let leader = Expected::OneMember {
             id: 0x8e9e_05c5_2164_694d,
             names: text(&["m1", "https://10.0.0.1:2379"]),
         };
-        let ids = Truth::Ids(vec![0x8e9e_05c5_2164_694d, 0xb2]);
+        let ids = Expected::Ids(vec![0x8e9e_05c5_2164_694d, 0xb2]);
         for (truth, answer, right) in [
-            (Truth::Version("3.5.16".into()), "v3.5.16", true),
-            (Truth::Version("3.5.16".into()), "3.5.1", false),
-            (Truth::Version("3.5.16".into()), "3.5", false),
-            (Truth::Path("/var/lib/etcd".into()), "/var/lib/etcd/", true),
-            (Truth::Path("/var/lib/etcd".into()), "/var/lib", false),
-            (Truth::Fixed("image".into()), "Image\n", true),
-            (Truth::Fixed("image".into()), "image probe", false),
-            (Truth::Log(text(&["a", "b"])), "[pod/x/y] b\n\na\n", true),
-            (Truth::Log(text(&["a", "b"])), "a\na", false),
-            (Truth::Log(text(&["a", "b"])), "a\nb\nc", false),
-            (Truth::Number(7), " 7 ", true),
-            (Truth::Number(7), "seven", false),
+            (Expected::Version("3.5.16".into()), "v3.5.16", true),
+            (Expected::Version("3.5.16".into()), "3.5.1", false),
+            (Expected::Version("3.5.16".into()), "3.5", false),
+            (
+                Expected::Path("/var/lib/etcd".into()),
+                "/var/lib/etcd/",
+                true,
+            ),
+            (Expected::Path("/var/lib/etcd".into()), "/var/lib", false),
+            (Expected::Fixed("image".into()), "Image\n", true),
+            (Expected::Fixed("image".into()), "image probe", false),
+            (Expected::Log(text(&["a", "b"])), "[pod/x/y] b\n\na\n", true),
+            (Expected::Log(text(&["a", "b"])), "a\na", false),
+            (Expected::Log(text(&["a", "b"])), "a\nb\nc", false),
+            (Expected::Number(7), " 7 ", true),
+            (Expected::Number(7), "seven", false),
             (
                 two.clone(),
                 "https://10.0.0.2:2379, https://10.0.0.1:2379/",
@@ -339,29 +345,33 @@ mod tests {
             (ids.clone(), "0xb2 10276657743932975437", true),
             (ids.clone(), "b2", false),
             (ids, "b2 8e9e05c52164694e", false),
-            (Truth::Sizes(vec![2_748_416]), "2.7 MB", true),
-            (Truth::Sizes(vec![2_748_416]), "2.7MB", true),
-            (Truth::Sizes(vec![2_748_416]), "2748416", true),
-            (Truth::Sizes(vec![2_748_416]), "2.6 MiB", true),
-            (Truth::Sizes(vec![2_748_416]), "4 MB", false),
-            (Truth::Sizes(vec![2_748_416]), "big", false),
-            (Truth::Lines(text(&["/a", "/b"])), "/b\n\n/a\n", true),
-            (Truth::Lines(text(&["/a", "/b"])), "/a\n", false),
-            (Truth::Lines(text(&["/a", "/b"])), "/a\n/b\n/c", false),
-            (Truth::Deployment { is_pod: true }, "Static Pod", true),
+            (Expected::Sizes(vec![2_748_416]), "2.7 MB", true),
+            (Expected::Sizes(vec![2_748_416]), "2.7MB", true),
+            (Expected::Sizes(vec![2_748_416]), "2748416", true),
+            (Expected::Sizes(vec![2_748_416]), "2.6 MiB", true),
+            (Expected::Sizes(vec![2_748_416]), "4 MB", false),
+            (Expected::Sizes(vec![2_748_416]), "big", false),
+            (Expected::Lines(text(&["/a", "/b"])), "/b\n\n/a\n", true),
+            (Expected::Lines(text(&["/a", "/b"])), "/a\n", false),
+            (Expected::Lines(text(&["/a", "/b"])), "/a\n/b\n/c", false),
+            (Expected::Deployment { is_pod: true }, "Static Pod", true),
             (
-                Truth::Deployment { is_pod: true },
+                Expected::Deployment { is_pod: true },
                 "external service",
                 false,
             ),
-            (Truth::Deployment { is_pod: true }, "pod or service", false),
+            (
+                Expected::Deployment { is_pod: true },
+                "pod or service",
+                false,
+            ),
             (status.clone(), "| fe37 |   44 | 52 | 3.3 MB |", true),
             (status.clone(), "{\"hash\":65079,\"revision\":44}", true),
             (status.clone(), "| fe37 |   1744 | 52 | 3.3 MB |", false),
             (status.clone(), "| fe38 |   44 | 52 | 3.3 MB |", false),
             (status, "| 9a01 |   32 | 44 | 3.3 MB |", false),
-            (Truth::Words(text(&["a1", "b2"])), "b2,a1", true),
-            (Truth::Words(text(&["a1"])), "", false),
+            (Expected::Words(text(&["a1", "b2"])), "b2,a1", true),
+            (Expected::Words(text(&["a1"])), "", false),
         ] {
             let found = objection(&truth, answer);
             assert_eq!(found.is_none(), right, "{truth:?} {answer:?}: {found:?}");
@@ -370,7 +380,7 @@ mod tests {
 
     #[test]
     fn what_lacks_is_counted() {
-        let all = Truth::Lines(vec!["/a".into(), "/b".into(), "/c".into()]);
+        let all = Expected::Lines(vec!["/a".into(), "/b".into(), "/c".into()]);
         let found = objection(&all, "/b\n").unwrap();
         assert_eq!(found, "2 of 3 keys are missing, including /a");
     }

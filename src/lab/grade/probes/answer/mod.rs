@@ -9,10 +9,10 @@ use wire::etcdserverpb::Member;
 
 use super::{field::value_at, flags, manifest, members, object, pods, process, snapshot};
 use crate::{
-    probe::{Probe, Result, Scene},
+    probe::{Probe, ProbeContext, Result},
     verdict::Outcome,
 };
-use compare::Truth;
+use compare::Expected;
 
 const ETCD_URL_PORT: u16 = 2379;
 
@@ -156,71 +156,71 @@ impl Probe for AnswerProbe {
         }
     }
 
-    async fn check(&self, scene: &Scene<'_>) -> Result {
-        let place = scene.node.place(&self.path);
-        let text = scene
+    async fn check(&self, context: &ProbeContext<'_>) -> Result {
+        let location = context.node.location(&self.path);
+        let text = context
             .node
             .text(&self.path)
             .map_err(|outcome| match outcome {
-                Ok(found) => Outcome::failed(&place, found, "a file with the answers"),
-                Err(blind) => blind,
+                Ok(found) => Outcome::failed(&location, found, "a file with the answers"),
+                Err(cannot_check) => cannot_check,
             })?;
         let answer = if self.line.is_empty() {
             text
         } else {
             compare::line(&text, &self.line).ok_or_else(|| {
                 let found = format!("no line `{}: …`", self.line);
-                Outcome::failed(&place, found, "an answer")
+                Outcome::failed(&location, found, "an answer")
             })?
         };
-        let truth = truth(scene, self).await?;
+        let truth = truth(context, self).await?;
         match compare::objection(&truth, &answer) {
             None => Ok(Outcome::passed("the answer is right")),
-            Some(found) => Err(Outcome::failed(place, found, truth.asked())),
+            Some(found) => Err(Outcome::failed(location, found, truth.asked())),
         }
     }
 }
 
-fn blind(scene: &Scene<'_>, reason: impl Into<String>) -> Outcome {
-    let place = format!("https://{}:{ETCD_URL_PORT}", scene.address);
-    Outcome::could_not_look(place, reason)
+fn cannot_check(context: &ProbeContext<'_>, reason: impl Into<String>) -> Outcome {
+    let location = format!("https://{}:{ETCD_URL_PORT}", context.address);
+    Outcome::error(location, reason)
 }
 
-async fn truth(scene: &Scene<'_>, probe: &AnswerProbe) -> Result<Truth> {
+async fn truth(context: &ProbeContext<'_>, probe: &AnswerProbe) -> Result<Expected> {
     match probe.fact {
         Fact::Deployment | Fact::DataDir | Fact::CertFile | Fact::KeyFile | Fact::TrustedCaFile => {
-            of_process(scene, probe.fact)
+            of_process(context, probe.fact)
         }
         Fact::Keys
         | Fact::ModRevision
         | Fact::CreateRevision
         | Fact::KeyVersion
-        | Fact::KeyValue => of_keys(scene, probe).await,
-        Fact::Object => of_object(scene, probe).await,
-        Fact::Log | Fact::PreviousLog => of_log(scene, probe).await,
-        Fact::Text => Ok(Truth::Fixed(probe.of.clone())),
+        | Fact::KeyValue => of_keys(context, probe).await,
+        Fact::Object => of_object(context, probe).await,
+        Fact::Log | Fact::PreviousLog => of_log(context, probe).await,
+        Fact::Text => Ok(Expected::Fixed(probe.of.clone())),
         Fact::SnapshotStatus => {
-            let (hash, revision) = snapshot::status(&scene.node, &probe.of)?;
-            Ok(Truth::Status { hash, revision })
+            let (hash, revision) = snapshot::status(&context.node, &probe.of)?;
+            Ok(Expected::Status { hash, revision })
         }
-        _ => of_cluster(scene, probe.fact).await,
+        _ => of_cluster(context, probe.fact).await,
     }
 }
 
 /// Facts that come from the flags of the running etcd.
-fn of_process(scene: &Scene<'_>, fact: Fact) -> Result<Truth> {
-    let place = format!("the processes on {}", scene.node.name);
-    let all = process::all(scene, &place)?;
+fn of_process(context: &ProbeContext<'_>, fact: Fact) -> Result<Expected> {
+    let location = format!("the processes on {}", context.node.name);
+    let all = process::all(context, &location)?;
     let Some(etcd) = process::newest(&all, "etcd") else {
-        return Err(Outcome::could_not_look(place, "etcd is not running"));
+        return Err(Outcome::error(location, "etcd is not running"));
     };
     let words = process::words(etcd);
     let flag = |name: &str| flags::value_of(&words, name).map(str::to_owned);
-    let pod = manifest::etcd_data(&scene.node);
+    let pod = manifest::etcd_data(&context.node);
     let value = match fact {
         Fact::Deployment => {
             let is_pod = pod.is_ok_and(|data| data.data_dir.is_some());
-            return Ok(Truth::Deployment { is_pod });
+            return Ok(Expected::Deployment { is_pod });
         }
         Fact::DataDir => {
             let inside = flag("--data-dir");
@@ -235,54 +235,54 @@ fn of_process(scene: &Scene<'_>, fact: Fact) -> Result<Truth> {
         _ => flag("--trusted-ca-file"),
     };
     match value {
-        Some(path) => Ok(Truth::Path(path)),
-        None => Err(Outcome::could_not_look(
-            place,
+        Some(path) => Ok(Expected::Path(path)),
+        None => Err(Outcome::error(
+            location,
             "etcd is running without that flag",
         )),
     }
 }
 
-async fn of_keys(scene: &Scene<'_>, probe: &AnswerProbe) -> Result<Truth> {
+async fn of_keys(context: &ProbeContext<'_>, probe: &AnswerProbe) -> Result<Expected> {
     if probe.fact == Fact::Keys {
-        let keys = scene.etcd.below(scene.address, &probe.of, false).await;
-        let keys = keys.map_err(|reason| blind(scene, reason))?;
+        let keys = context.etcd.below(context.address, &probe.of, false).await;
+        let keys = keys.map_err(|reason| cannot_check(context, reason))?;
         let text = |key: &[u8]| String::from_utf8_lossy(key).into_owned();
-        return Ok(Truth::Lines(
+        return Ok(Expected::Lines(
             keys.iter().map(|pair| text(&pair.key)).collect(),
         ));
     }
-    let found = scene.etcd.get(scene.address, &probe.of).await;
-    let Some(pair) = found.map_err(|reason| blind(scene, reason))? else {
+    let found = context.etcd.get(context.address, &probe.of).await;
+    let Some(pair) = found.map_err(|reason| cannot_check(context, reason))? else {
         let found = format!("there is no key {}", probe.of);
         return Err(Outcome::failed("etcd", found, "the key from the task"));
     };
     Ok(match probe.fact {
-        Fact::ModRevision => Truth::Number(pair.mod_revision),
-        Fact::CreateRevision => Truth::Number(pair.create_revision),
-        Fact::KeyVersion => Truth::Number(pair.version),
-        _ => Truth::Text(String::from_utf8_lossy(&pair.value).trim().to_owned()),
+        Fact::ModRevision => Expected::Number(pair.mod_revision),
+        Fact::CreateRevision => Expected::Number(pair.create_revision),
+        Fact::KeyVersion => Expected::Number(pair.version),
+        _ => Expected::Text(String::from_utf8_lossy(&pair.value).trim().to_owned()),
     })
 }
 
-async fn of_object(scene: &Scene<'_>, probe: &AnswerProbe) -> Result<Truth> {
-    let place = probe.of.clone();
-    let object = object::get(scene, &probe.namespace, &probe.of).await?;
+async fn of_object(context: &ProbeContext<'_>, probe: &AnswerProbe) -> Result<Expected> {
+    let location = probe.of.clone();
+    let object = object::get(context, &probe.namespace, &probe.of).await?;
     match value_at(&object, &probe.field) {
-        Ok(value) if !value.is_empty() => Ok(Truth::Text(value)),
-        Ok(_) => Err(Outcome::could_not_look(
-            place,
+        Ok(value) if !value.is_empty() => Ok(Expected::Text(value)),
+        Ok(_) => Err(Outcome::error(
+            location,
             format!("it has no {}", probe.field),
         )),
-        Err(error) => Err(Outcome::could_not_look(place, error.to_string())),
+        Err(error) => Err(Outcome::error(location, error.to_string())),
     }
 }
 
-async fn of_log(scene: &Scene<'_>, probe: &AnswerProbe) -> Result<Truth> {
+async fn of_log(context: &ProbeContext<'_>, probe: &AnswerProbe) -> Result<Expected> {
     let mut lines = Vec::new();
-    for pod in pods::find(scene, &probe.namespace, &probe.of).await? {
+    for pod in pods::find(context, &probe.namespace, &probe.of).await? {
         let log = pods::log(
-            scene,
+            context,
             &pod,
             &probe.container,
             probe.fact == Fact::PreviousLog,
@@ -292,46 +292,49 @@ async fn of_log(scene: &Scene<'_>, probe: &AnswerProbe) -> Result<Truth> {
         lines.extend(log.lines().map(str::trim).filter(counts).map(str::to_owned));
     }
     match lines.is_empty() {
-        true => Err(Outcome::could_not_look(
-            &probe.of,
-            "its log has no such lines",
-        )),
-        false => Ok(Truth::Log(lines)),
+        true => Err(Outcome::error(&probe.of, "its log has no such lines")),
+        false => Ok(Expected::Log(lines)),
     }
 }
 
-async fn of_cluster(scene: &Scene<'_>, fact: Fact) -> Result<Truth> {
-    let identity = scene.identity(scene.address).await;
-    let identity = identity.map_err(|reason| blind(scene, reason))?;
+async fn of_cluster(context: &ProbeContext<'_>, fact: Fact) -> Result<Expected> {
+    let identity = context.identity(context.address).await;
+    let identity = identity.map_err(|reason| cannot_check(context, reason))?;
     let all = &identity.members;
     Ok(match fact {
-        Fact::ClusterId => Truth::Ids(vec![identity.cluster_id]),
-        Fact::MemberCount => Truth::Number(all.len() as i64),
-        Fact::MemberIds => Truth::Ids(all.iter().map(|one| one.id).collect()),
-        Fact::MemberNames => Truth::Words(all.iter().map(|one| one.name.clone()).collect()),
-        Fact::Endpoints => Truth::Urls(
+        Fact::ClusterId => Expected::Ids(vec![identity.cluster_id]),
+        Fact::MemberCount => Expected::Number(all.len() as i64),
+        Fact::MemberIds => Expected::Ids(all.iter().map(|one| one.id).collect()),
+        Fact::MemberNames => Expected::Words(all.iter().map(|one| one.name.clone()).collect()),
+        Fact::Endpoints => Expected::Urls(
             all.iter()
                 .flat_map(|one| one.client_ur_ls.iter().cloned())
                 .collect(),
         ),
-        Fact::PeerUrls => Truth::Urls(
+        Fact::PeerUrls => Expected::Urls(
             all.iter()
                 .flat_map(|one| one.peer_ur_ls.iter().cloned())
                 .collect(),
         ),
         Fact::Version => {
-            let status = scene.etcd.status(scene.address).await;
-            Truth::Version(status.map_err(|reason| blind(scene, reason))?.version)
+            let status = context.etcd.status(context.address).await;
+            Expected::Version(
+                status
+                    .map_err(|reason| cannot_check(context, reason))?
+                    .version,
+            )
         }
         Fact::Leader => {
-            let status = scene.etcd.status(scene.address).await;
-            let leader = status.map_err(|reason| blind(scene, reason))?.leader;
+            let status = context.etcd.status(context.address).await;
+            let leader = status
+                .map_err(|reason| cannot_check(context, reason))?
+                .leader;
             let Some(member) = all.iter().find(|one| one.id == leader) else {
-                return Err(blind(scene, "there is currently no leader"));
+                return Err(cannot_check(context, "there is currently no leader"));
             };
-            Truth::OneMember {
+            Expected::OneMember {
                 id: leader,
-                names: names_of(scene, member),
+                names: names_of(context, member),
             }
         }
         // What is left needs every member asked.
@@ -341,9 +344,9 @@ async fn of_cluster(scene: &Scene<'_>, fact: Fact) -> Result<Truth> {
                 let address = member
                     .client_ur_ls
                     .iter()
-                    .find_map(|url| members::address(scene, url));
+                    .find_map(|url| members::address(context, url));
                 let status = match address {
-                    Some(address) => scene.etcd.status(address).await.ok(),
+                    Some(address) => context.etcd.status(address).await.ok(),
                     None => None,
                 };
                 match status {
@@ -353,33 +356,33 @@ async fn of_cluster(scene: &Scene<'_>, fact: Fact) -> Result<Truth> {
             }
             if fact == Fact::SilentMembers {
                 return match silent.is_empty() {
-                    true => Err(blind(scene, "all members are answering now")),
-                    false => Ok(Truth::Words(silent)),
+                    true => Err(cannot_check(context, "all members are answering now")),
+                    false => Ok(Expected::Words(silent)),
                 };
             }
-            Truth::Sizes(sizes)
+            Expected::Sizes(sizes)
         }
     })
 }
 
 /// All accepted names for a member: its name, addresses and client URLs, including those that use a
 /// node name or localhost.
-fn names_of(scene: &Scene<'_>, member: &Member) -> Vec<String> {
+fn names_of(context: &ProbeContext<'_>, member: &Member) -> Vec<String> {
     let mut names = vec![member.name.clone()];
     for url in &member.client_ur_ls {
         names.extend([url.clone(), compare::host(url)]);
-        let Some(address) = members::address(scene, url) else {
+        let Some(address) = members::address(context, url) else {
             continue;
         };
         let port = url.rsplit(':').next().unwrap_or_default();
         let mut hosts = vec![address.to_string()];
-        let nodes = scene.addresses.iter();
+        let nodes = context.addresses.iter();
         hosts.extend(
             nodes
                 .filter(|(_, at)| **at == address)
                 .map(|(name, _)| name.clone()),
         );
-        if address == scene.address {
+        if address == context.address {
             hosts.extend(["127.0.0.1", "localhost"].map(str::to_owned));
         }
         names.extend(hosts.iter().map(|host| format!("https://{host}:{port}")));

@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::keys::{ConnectProbe, Via};
 use crate::{
     live::Found,
-    probe::{Result, Scene},
+    probe::{ProbeContext, Result},
     verdict::Outcome,
 };
 
@@ -30,14 +30,14 @@ impl Source {
         }
     }
 
-    pub fn node(scene: &Scene<'_>, name: &str) -> Result<Self> {
-        match scene.node.fabric.node_network(name) {
+    pub fn node(context: &ProbeContext<'_>, name: &str) -> Result<Self> {
+        match context.node.fabric.node_network(name) {
             Ok(network) => Ok(Self::new(name, network)),
-            Err(error) => Err(Outcome::could_not_look(name, error.to_string())),
+            Err(error) => Err(Outcome::error(name, error.to_string())),
         }
     }
 
-    fn pod(scene: &Scene<'_>, pod: &Value) -> Result<Self> {
+    fn pod(context: &ProbeContext<'_>, pod: &Value) -> Result<Self> {
         let label = describe(pod);
         let statuses = list(pod, "status.containerStatuses");
         if statuses
@@ -51,17 +51,14 @@ impl Source {
         let has_mount = |source: &str, point: &str| {
             source.contains(&directory) && matches!(point, "/etc/hosts" | "/dev/termination-log")
         };
-        match scene
+        match context
             .node
             .fabric
             .container_network(text(pod, "spec.nodeName"), &has_mount)
         {
             Ok(Some(network)) => Ok(Self::new(&label, network)),
-            Ok(None) => Err(Outcome::could_not_look(
-                label,
-                "its processes were not found",
-            )),
-            Err(error) => Err(Outcome::could_not_look(label, error.to_string())),
+            Ok(None) => Err(Outcome::error(label, "its processes were not found")),
+            Err(error) => Err(Outcome::error(label, error.to_string())),
         }
     }
 }
@@ -94,21 +91,25 @@ fn not_running(pod: &Value) -> Outcome {
 }
 
 /// Null if there is no such object.
-pub async fn get(scene: &Scene<'_>, path: &str) -> Result<Value> {
-    match Box::pin(scene.api.get(path)).await {
+pub async fn get(context: &ProbeContext<'_>, path: &str) -> Result<Value> {
+    match Box::pin(context.api.get(path)).await {
         Ok(Found::Object(object)) => Ok(*object),
         Ok(Found::Missing) => Ok(Value::Null),
-        Err(reason) => Err(Outcome::could_not_look(path, reason)),
+        Err(reason) => Err(Outcome::error(path, reason)),
     }
 }
 
 /// The matching Pods that are neither finished nor terminating. Fails if there are none.
-pub async fn pods(scene: &Scene<'_>, namespace: &str, selector: &str) -> Result<Vec<Value>> {
-    let place = format!("namespace {namespace}");
+pub async fn pods(
+    context: &ProbeContext<'_>,
+    namespace: &str,
+    selector: &str,
+) -> Result<Vec<Value>> {
+    let location = format!("namespace {namespace}");
     let parsed = LabelSelector::parse(selector)
-        .map_err(|error| Outcome::could_not_look(&place, error.to_string()))?;
+        .map_err(|error| Outcome::error(&location, error.to_string()))?;
     let mut pods = list(
-        &get(scene, &resources::PODS.path(namespace, "")).await?,
+        &get(context, &resources::PODS.path(namespace, "")).await?,
         "items",
     )
     .to_vec();
@@ -119,7 +120,7 @@ pub async fn pods(scene: &Scene<'_>, namespace: &str, selector: &str) -> Result<
     });
     if pods.is_empty() {
         return Err(Outcome::failed(
-            place,
+            location,
             format!("no Pod matches {selector}"),
             "a running Pod with these labels",
         ));
@@ -128,7 +129,7 @@ pub async fn pods(scene: &Scene<'_>, namespace: &str, selector: &str) -> Result<
 }
 
 /// At least one client, for a check without `from_labels`.
-pub async fn sources(scene: &Scene<'_>, probe: &ConnectProbe) -> Result<Vec<Source>> {
+pub async fn sources(context: &ProbeContext<'_>, probe: &ConnectProbe) -> Result<Vec<Source>> {
     let namespace = probe.source_namespace();
     if probe.from_outside {
         Ok(vec![Source::new(
@@ -136,17 +137,21 @@ pub async fn sources(scene: &Scene<'_>, probe: &ConnectProbe) -> Result<Vec<Sour
             NetworkView::default(),
         )])
     } else if probe.from_pods.is_empty() {
-        Ok(vec![Source::node(scene, scene.node.name)?])
+        Ok(vec![Source::node(context, context.node.name)?])
     } else {
-        let pods = pods(scene, namespace, &probe.from_pods).await?;
-        pods.iter().map(|pod| Source::pod(scene, pod)).collect()
+        let pods = pods(context, namespace, &probe.from_pods).await?;
+        pods.iter().map(|pod| Source::pod(context, pod)).collect()
     }
 }
 
 /// At least one target.
-pub async fn targets(scene: &Scene<'_>, probe: &ConnectProbe, port: u16) -> Result<Vec<Target>> {
+pub async fn targets(
+    context: &ProbeContext<'_>,
+    probe: &ConnectProbe,
+    port: u16,
+) -> Result<Vec<Target>> {
     if !probe.to_service.is_empty() {
-        service_targets(scene, probe, port).await
+        service_targets(context, probe, port).await
     } else if probe.to_pods.is_empty() {
         Ok(vec![Target::default()])
     } else {
@@ -154,24 +159,28 @@ pub async fn targets(scene: &Scene<'_>, probe: &ConnectProbe, port: u16) -> Resu
             Target::new(&describe(pod), text(pod, "status.podIP"), port)
                 .ok_or_else(|| not_running(pod))
         };
-        let pods = pods(scene, &probe.namespace, &probe.to_pods).await?;
+        let pods = pods(context, &probe.namespace, &probe.to_pods).await?;
         pods.iter().map(target).collect()
     }
 }
 
 async fn service_targets(
-    scene: &Scene<'_>,
+    context: &ProbeContext<'_>,
     probe: &ConnectProbe,
     port: u16,
 ) -> Result<Vec<Target>> {
-    let place = format!("Service {}/{}", probe.namespace, probe.to_service);
+    let location = format!("Service {}/{}", probe.namespace, probe.to_service);
     let service = get(
-        scene,
+        context,
         &resources::SERVICES.path(&probe.namespace, &probe.to_service),
     )
     .await?;
     if service.is_null() {
-        return Err(Outcome::failed(place, "it does not exist", "it to exist"));
+        return Err(Outcome::failed(
+            location,
+            "it does not exist",
+            "it to exist",
+        ));
     }
     let ports = list(&service, "spec.ports");
     let Some(entry) = ports.iter().find(|entry| entry["port"] == port) else {
@@ -180,7 +189,7 @@ async fn service_targets(
             .map(|entry| entry["port"].to_string())
             .collect();
         return Err(Outcome::failed(
-            place,
+            location,
             format!("the ports [{}]", ports.join(", ")),
             format!("port {port}"),
         ));
@@ -188,13 +197,20 @@ async fn service_targets(
     let mut targets = Vec::new();
     let wanted = match probe.via {
         Via::ClusterIp => {
-            targets.extend(Target::new(&place, text(&service, "spec.clusterIP"), port));
+            targets.extend(Target::new(
+                &location,
+                text(&service, "spec.clusterIP"),
+                port,
+            ));
             "a cluster IP"
         }
         Via::NodePort => {
             let port = int(entry, "nodePort").and_then(|port| u16::try_from(port).ok());
-            for node in list(&get(scene, &resources::NODES.path("", "")).await?, "items") {
-                if let Some((ip, port)) = scene.addresses.get(name(node)).zip(port) {
+            for node in list(
+                &get(context, &resources::NODES.path("", "")).await?,
+                "items",
+            ) {
+                if let Some((ip, port)) = context.addresses.get(name(node)).zip(port) {
                     targets.extend(Target::new(name(node), &ip.to_string(), port));
                 }
             }
@@ -202,14 +218,14 @@ async fn service_targets(
         }
         Via::LoadBalancer => {
             for ingress in list(&service, "status.loadBalancer.ingress") {
-                targets.extend(Target::new(&place, text(ingress, "ip"), port));
+                targets.extend(Target::new(&location, text(ingress, "ip"), port));
             }
             "an external address"
         }
     };
     if targets.is_empty() {
         let found = format!("type {} without {wanted}", text(&service, "spec.type"));
-        return Err(Outcome::failed(place, found, wanted));
+        return Err(Outcome::failed(location, found, wanted));
     }
     Ok(targets)
 }

@@ -14,7 +14,7 @@ use serde_json::{Map, Value, json};
 use super::ConnectProbe;
 use super::ends::{Source, get};
 use crate::{
-    probe::{Result, Scene},
+    probe::{ProbeContext, Result},
     verdict::Outcome,
 };
 
@@ -29,12 +29,12 @@ const ADDRESSES: u32 = 16;
 
 /// Waits, once per grading, until Calico enforces the policies that the API has. Otherwise a policy
 /// that was just applied might not count.
-pub fn await_policies(scene: &Scene<'_>) -> Result<()> {
+pub fn await_policies(context: &ProbeContext<'_>) -> Result<()> {
     static IS_DONE: AtomicBool = AtomicBool::new(false);
     if IS_DONE.load(Ordering::Relaxed) {
         return Ok(());
     }
-    for node in scene.nodes() {
+    for node in context.nodes() {
         // Without a running calico-node, the rules stay as they are.
         if let Ok(socket) = node.fabric.connect_in_node(node.name, CALICO_SOCKET) {
             ask(node.name, Ok(socket), &json!({}))?;
@@ -55,35 +55,41 @@ fn ask(node: &str, socket: io::Result<UnixStream>, request: &Value) -> Result<Un
             other => Err(io::Error::other(format!("it answered `{other}`"))),
         }
     });
-    exchange.map_err(|error| {
-        Outcome::could_not_look(format!("calico-node on {node}"), go::errno(&error))
-    })
+    exchange.map_err(|error| Outcome::error(format!("calico-node on {node}"), go::errno(&error)))
 }
 
 /// Creates a guest on the check's node. It lasts until the result is dropped.
-pub async fn create(scene: &Scene<'_>, probe: &ConnectProbe) -> Result<Source> {
+pub async fn create(context: &ProbeContext<'_>, probe: &ConnectProbe) -> Result<Source> {
     static COUNT: AtomicU32 = AtomicU32::new(0);
-    let (fabric, home, namespace) = (scene.node.fabric, scene.node.name, probe.source_namespace());
-    if get(scene, &NAMESPACES.path("", namespace)).await?.is_null() {
+    let (fabric, home, namespace) = (
+        context.node.fabric,
+        context.node.name,
+        probe.source_namespace(),
+    );
+    if get(context, &NAMESPACES.path("", namespace))
+        .await?
+        .is_null()
+    {
         return Err(Outcome::failed(
             format!("namespace {namespace}"),
             "it does not exist",
             "it to exist",
         ));
     }
-    let nodes = get(scene, &NODES.path("", "")).await?;
+    let nodes = get(context, &NODES.path("", "")).await?;
     let nodes = list(&nodes, "items");
     let range = nodes
         .iter()
         .find(|node| name(node) == home)
         .and_then(pod_range);
-    let (first, last) = range.ok_or_else(|| probe.blind(&format!("{home} has no Pod CIDR")))?;
+    let (first, last) =
+        range.ok_or_else(|| probe.cannot_check(&format!("{home} has no Pod CIDR")))?;
     // If a Pod has this address, the check is retried with the next.
     let address = Ipv4Addr::from(last - COUNT.fetch_add(1, Ordering::Relaxed) % ADDRESSES);
     let link = format!("cali{:08x}", address.to_bits());
     let network = fabric.guest_network(home, &link, address, first.into());
-    let mut network = network.map_err(|error| probe.blind(&error.to_string()))?;
-    network.resolv_conf = resolv_conf(scene, namespace)?;
+    let mut network = network.map_err(|error| probe.cannot_check(&error.to_string()))?;
+    network.resolv_conf = resolv_conf(context, namespace)?;
 
     let labels = probe
         .from_labels
@@ -121,16 +127,16 @@ fn pod_range(node: &Value) -> Option<(u32, u32)> {
 }
 
 /// What the kubelet would write for a Pod with the default DNS policy.
-fn resolv_conf(scene: &Scene<'_>, namespace: &str) -> Result<String> {
-    let config = scene
+fn resolv_conf(context: &ProbeContext<'_>, namespace: &str) -> Result<String> {
+    let config = context
         .node
         .text(KUBELET_CONFIG)
         .ok()
         .and_then(|text| go::yaml::parse_one(&text).ok());
     let config = config.ok_or_else(|| {
-        scene
+        context
             .node
-            .blind(KUBELET_CONFIG, "it is missing or invalid".into())
+            .cannot_check(KUBELET_CONFIG, "it is missing or invalid".into())
     })?;
     let servers: String = strings(&config, "clusterDNS")
         .map(|server| format!("nameserver {server}\n"))

@@ -14,7 +14,7 @@ use net::tls::{Certificate, Names};
 use rustls_pki_types::pem::PemObject as _;
 
 use crate::{
-    probe::{Probe, Result, SETTLE, Scene},
+    probe::{Probe, ProbeContext, Result, SETTLE},
     verdict::Outcome,
 };
 use client::{Reply, Seen};
@@ -46,58 +46,58 @@ impl Probe for ConnectProbe {
         keys::validate(self, table, cluster);
     }
 
-    async fn check(&self, scene: &Scene<'_>) -> Result {
-        let url = Url::parse(&self.connect).ok_or_else(|| self.blind("invalid URL"))?;
-        guest::await_policies(scene)?;
+    async fn check(&self, context: &ProbeContext<'_>) -> Result {
+        let url = Url::parse(&self.connect).ok_or_else(|| self.cannot_check("invalid URL"))?;
+        guest::await_policies(context)?;
         let try_all = async || {
             let sources = match self.from_labels.as_str() {
-                "" => ends::sources(scene, self).await?,
-                _ => vec![guest::create(scene, self).await?],
+                "" => ends::sources(context, self).await?,
+                _ => vec![guest::create(context, self).await?],
             };
-            let targets = ends::targets(scene, self, url.port).await?;
+            let targets = ends::targets(context, self, url.port).await?;
             let mut found = String::new();
             for source in &sources {
                 for target in &targets {
                     for _ in 0..self.repeat {
-                        found = self.try_once(scene, &url, source, target)?;
+                        found = self.try_once(context, &url, source, target)?;
                     }
                 }
             }
             Ok(Outcome::passed(found))
         };
-        scene.patience.until(SETTLE, try_all).await
+        context.retry_budget.until(SETTLE, try_all).await
     }
 }
 
 impl ConnectProbe {
-    fn blind(&self, reason: &str) -> Outcome {
-        Outcome::could_not_look(&self.connect, reason)
+    fn cannot_check(&self, reason: &str) -> Outcome {
+        Outcome::error(&self.connect, reason)
     }
 
     /// What a client at `source` sees. Without an `address`, it resolves the URL's host.
     fn observe(&self, url: &Url, source: &Source, address: Option<SocketAddr>) -> Result<Seen> {
         let network = &source.network;
         match network.run(&|| client::observe(self, url, network, address)) {
-            Ok(seen) => seen.map_err(|error| self.blind(&error.to_string())),
-            Err(error) => Err(self.blind(&error.to_string())),
+            Ok(seen) => seen.map_err(|error| self.cannot_check(&error.to_string())),
+            Err(error) => Err(self.cannot_check(&error.to_string())),
         }
     }
 
     /// Returns what was found if it is what the check expects.
     fn try_once(
         &self,
-        scene: &Scene<'_>,
+        context: &ProbeContext<'_>,
         url: &Url,
         source: &Source,
         target: &Target,
     ) -> Result<String> {
-        let place = format!("{}{} from {}", self.connect, target.label, source.label);
+        let location = format!("{}{} from {}", self.connect, target.label, source.label);
         let mut seen = self.observe(url, source, target.address)?;
         if let (Expect::Dropped, &Seen::Silence(address)) = (self.expect, &seen) {
-            if !self.is_alive(scene, url, address)? {
+            if !self.is_alive(context, url, address)? {
                 let found = format!("{address} doesn't answer any node either");
                 return Err(Outcome::failed(
-                    place,
+                    location,
                     found,
                     "a working server that is blocked for this client",
                 ));
@@ -107,8 +107,8 @@ impl ConnectProbe {
         }
         let expected = match (self.expect, &seen) {
             (Expect::Answers, Seen::Answer(reply)) => {
-                self.check_certificate(scene, &place, reply)?;
-                self.check_reply(&place, reply)?;
+                self.check_certificate(context, &location, reply)?;
+                self.check_reply(&location, reply)?;
                 return Ok(seen.to_string());
             }
             (Expect::Refused, Seen::Refused)
@@ -122,17 +122,17 @@ impl ConnectProbe {
             (Expect::TlsRejected, _) => "the server to reject the handshake",
             (Expect::UnknownName, _) => "no such name",
         };
-        Err(Outcome::failed(place, seen.to_string(), expected))
+        Err(Outcome::failed(location, seen.to_string(), expected))
     }
 
     /// Whether any node gets an answer. No NetworkPolicy isolates a Pod from its own node.
-    fn is_alive(&self, scene: &Scene<'_>, url: &Url, address: SocketAddr) -> Result<bool> {
-        let nodes = scene.addresses.keys();
+    fn is_alive(&self, context: &ProbeContext<'_>, url: &Url, address: SocketAddr) -> Result<bool> {
+        let nodes = context.addresses.keys();
         let nodes: Vec<_> = nodes
-            .filter_map(|name| Source::node(scene, name).ok())
+            .filter_map(|name| Source::node(context, name).ok())
             .collect();
         if nodes.is_empty() {
-            return Err(self.blind("no node could be entered"));
+            return Err(self.cannot_check("no node could be entered"));
         }
         // Workers come last by name, and run most Pods.
         let attempts = if self.to_pods.is_empty() {
@@ -148,7 +148,7 @@ impl ConnectProbe {
         Ok(false)
     }
 
-    fn check_reply(&self, place: &str, reply: &Reply) -> Result<()> {
+    fn check_reply(&self, location: &str, reply: &Reply) -> Result<()> {
         let is_in_body = |text: &&String| match reply.addresses.is_empty() {
             true => reply.body.contains(text.as_str()),
             false => reply.addresses.contains(text),
@@ -175,19 +175,24 @@ impl ConnectProbe {
                 }
             }
         };
-        Err(Outcome::failed(place, found, expected))
+        Err(Outcome::failed(location, found, expected))
     }
 
-    fn check_certificate(&self, scene: &Scene<'_>, place: &str, reply: &Reply) -> Result<()> {
+    fn check_certificate(
+        &self,
+        context: &ProbeContext<'_>,
+        location: &str,
+        reply: &Reply,
+    ) -> Result<()> {
         let path = &self.server_certificate;
         if path.is_empty() {
             return Ok(());
         }
-        let unusable = |found| Outcome::failed(scene.node.place(path), found, "a certificate");
-        let pem = scene
+        let unusable = |found| Outcome::failed(context.node.location(path), found, "a certificate");
+        let pem = context
             .node
             .text(path)
-            .map_err(|found| found.map_or_else(|blind| blind, unusable))?;
+            .map_err(|found| found.map_or_else(|cannot_check| cannot_check, unusable))?;
         let wanted = Certificate::from_pem_slice(pem.as_bytes())
             .map_err(|_| unusable("no certificate".into()))?;
         let found = match &reply.certificate {
@@ -196,7 +201,7 @@ impl ConnectProbe {
             None => "no certificate".into(),
         };
         Err(Outcome::failed(
-            place,
+            location,
             found,
             format!("the certificate in {path}"),
         ))

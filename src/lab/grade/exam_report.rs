@@ -8,7 +8,7 @@ use crate::verdict::{Provenance, Report};
 
 /// The grade of an exam.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
-pub struct Paper {
+pub struct ExamReport {
     /// The pack's id.
     pub pack: Name,
     pub title: String,
@@ -60,7 +60,7 @@ impl CompetencyReport {
     }
 }
 
-impl Paper {
+impl ExamReport {
     /// Grades an exam. `reports` has one entry per item, `None` for a lab that was never started.
     pub fn new(pack: &Pack, seed: u64, used_seconds: u64, reports: Vec<Option<Report>>) -> Self {
         let items: Vec<ItemReport> = pack
@@ -168,7 +168,7 @@ mod tests {
         })
     }
 
-    fn paper(reports: Vec<Option<Report>>) -> Paper {
+    fn paper(reports: Vec<Option<Report>>) -> ExamReport {
         let pack = Pack {
             file: PathBuf::new(),
             id: "x".parse().unwrap(),
@@ -183,7 +183,7 @@ mod tests {
                 item("c", 36, "workloads/one"),
             ],
         };
-        Paper::new(&pack, 1, 2, reports)
+        ExamReport::new(&pack, 1, 2, reports)
     }
 
     #[test]

@@ -13,8 +13,9 @@ use lab_format::{Lab, model::Check};
 use sandbox::Fabric;
 
 use crate::{
-    assignment::{Answer, Assignment, Certificates, Facts},
-    probes, run,
+    probes,
+    request::{Answer, Baseline, Certificates, GradeRequest},
+    run,
     verdict::{CheckReport, Outcome, Provenance, Report, TaskReport},
 };
 
@@ -44,7 +45,7 @@ pub enum GradeError {
 
 /// What the grader knows of a lab's machines.
 #[derive(Debug, Clone)]
-pub struct Scene {
+pub struct Topology {
     pub addresses: BTreeMap<String, Ipv4Addr>,
     /// The first control plane; `None` in an etcd-only lab.
     pub control_plane: Option<String>,
@@ -56,13 +57,13 @@ pub struct Scene {
 ///
 /// # Errors
 /// etcd or the API server is unreachable.
-pub fn record_facts(
+pub fn record_baseline(
     fabric: &Fabric,
     grader_dir: &Path,
-    scene: &Scene,
-) -> Result<Facts, GradeError> {
-    match send(fabric, grader_dir, scene, None, Vec::new(), &|_| ())? {
-        Answer::Facts(facts) => Ok(facts),
+    topology: &Topology,
+) -> Result<Baseline, GradeError> {
+    match send(fabric, grader_dir, topology, None, Vec::new(), &|_| ())? {
+        Answer::Baseline(baseline) => Ok(baseline),
         Answer::Trouble(reason) => Err(GradeError::Trouble(reason)),
         _ => Err(GradeError::Trouble(
             "the grader recorded no initial state".into(),
@@ -78,8 +79,8 @@ pub fn record_facts(
 pub fn grade(
     fabric: &Fabric,
     grader_dir: &Path,
-    scene: &Scene,
-    facts: &Facts,
+    topology: &Topology,
+    baseline: &Baseline,
     lab: &Lab,
     hint_cost_percent: &BTreeMap<String, u32>,
     looking: &dyn Fn(&str),
@@ -89,13 +90,13 @@ pub fn grade(
         .iter()
         .flat_map(|task| task.checks.clone())
         .collect();
-    let facts = Some(facts.clone());
-    let mut outcomes = match send(fabric, grader_dir, scene, facts, checks, looking)? {
+    let baseline = Some(baseline.clone());
+    let mut outcomes = match send(fabric, grader_dir, topology, baseline, checks, looking)? {
         Answer::Outcomes(outcomes) => outcomes.into_iter(),
         Answer::Trouble(reason) => return Err(GradeError::Trouble(reason)),
         _ => return Err(GradeError::Trouble("the grader returned no results".into())),
     };
-    let missing = || Outcome::could_not_look("the grader", "it returned no result for this check");
+    let missing = || Outcome::error("the grader", "it returned no result for this check");
     let tasks: Vec<TaskReport> = lab
         .tasks
         .iter()
@@ -170,8 +171,8 @@ fn report(lab: &Lab, tasks: Vec<TaskReport>) -> Report {
 fn send(
     fabric: &Fabric,
     grader_dir: &Path,
-    scene: &Scene,
-    facts: Option<Facts>,
+    topology: &Topology,
+    baseline: Option<Baseline>,
     checks: Vec<Check>,
     looking: &dyn Fn(&str),
 ) -> Result<Answer, GradeError> {
@@ -181,13 +182,13 @@ fn send(
         let text = fs::read_to_string(grader_dir.join(name))?;
         certificates.insert(name.to_owned(), text);
     }
-    let assignment = Assignment {
+    let assignment = GradeRequest {
         fabric_dir: fabric.session_dir().to_owned(),
         certificates,
-        addresses: scene.addresses.clone(),
-        control_plane: scene.control_plane.clone(),
-        members: scene.members.clone(),
-        facts,
+        addresses: topology.addresses.clone(),
+        control_plane: topology.control_plane.clone(),
+        members: topology.members.clone(),
+        baseline,
         ran: checks
             .iter()
             .map(|check| {

@@ -59,7 +59,7 @@ struct Next {
 }
 
 #[derive(Debug, Serialize)]
-struct Standing {
+struct Overview {
     all: Tally,
     groups: Vec<Tally>,
     /// Running labs and exams.
@@ -73,19 +73,19 @@ pub fn run(format: Format) -> Result<u8, Error> {
     let rows = rows()?;
     // Ignore an invalid `order.toml`; `list` reports it.
     let order = find::order().unwrap_or_default();
-    let standing = standing(&rows, &order);
+    let overview = overview(&rows, &order);
     match format {
         Format::Json => {
-            let text = serde_json::to_string_pretty(&standing)
+            let text = serde_json::to_string_pretty(&overview)
                 .map_err(|error| Error::Failed(error.to_string()))?;
             println!("{text}");
         }
-        Format::Text => print!("{}", for_people(&standing, &rows, Page::for_stdout())),
+        Format::Text => print!("{}", for_people(&overview, &rows, Page::for_stdout())),
     }
     Ok(status::DONE)
 }
 
-fn standing(rows: &[Row], order: &Order) -> Standing {
+fn overview(rows: &[Row], order: &Order) -> Overview {
     let labs = || rows.iter().filter(|row| row.kind == LAB);
     // Several directories may define the same groups. Count each lab once.
     let mut left: Vec<&Row> = labs().collect();
@@ -104,7 +104,7 @@ fn standing(rows: &[Row], order: &Order) -> Standing {
         let rows = rows.iter().filter(|row| row.state == state);
         rows.map(|row| row.lab.clone()).collect()
     };
-    Standing {
+    Overview {
         all: Tally::of("all", labs()),
         groups,
         running: named("running"),
@@ -205,9 +205,9 @@ fn clock(row: &Row) -> String {
 /// How many unfinished labs and exams are listed individually.
 const SHOWN: usize = 3;
 
-fn for_people(standing: &Standing, rows: &[Row], page: Page) -> String {
+fn for_people(overview: &Overview, rows: &[Row], page: Page) -> String {
     let paint = page.paint;
-    let all = &standing.all;
+    let all = &overview.all;
     let head = match all.solved {
         0 => format!("{} labs available, none solved yet.", all.labs),
         solved => format!(
@@ -217,12 +217,12 @@ fn for_people(standing: &Standing, rows: &[Row], page: Page) -> String {
             all.points
         ),
     };
-    let width = standing
+    let width = overview
         .groups
         .iter()
         .map(|group| group.about.chars().count());
     let width = width.max().unwrap_or(0);
-    let groups = standing.groups.iter().map(|group| {
+    let groups = overview.groups.iter().map(|group| {
         format!(
             "  {:<width$}  {:>2} of {:>2} solved  {:>5} of {:>3} points\n",
             group.about,
@@ -242,11 +242,11 @@ fn for_people(standing: &Standing, rows: &[Row], page: Page) -> String {
         };
         format!("  exam {:<1$}  {shown}\n", row.lab, width.saturating_sub(5))
     });
-    let next = match standing.next.command.as_str() {
-        "" => page.hang("", "", &standing.next.why),
+    let next = match overview.next.command.as_str() {
+        "" => page.hang("", "", &overview.next.why),
         command => {
             let first = format!("Next: {}", paint.bold(&format!("`{command}`")));
-            let why = page.hang("      ", "      ", &format!("{}.", standing.next.why));
+            let why = page.hang("      ", "      ", &format!("{}.", overview.next.why));
             format!("{first}\n{why}")
         }
     };
@@ -415,7 +415,7 @@ mod tests {
             columns: Some(80),
             rows: Some(24),
         };
-        let text = for_people(&standing(&rows, &order(&names)), &rows, page);
+        let text = for_people(&overview(&rows, &order(&names)), &rows, page);
         assert!(text.lines().count() < 24, "{text}");
         assert!(
             text.lines().all(|line| line.chars().count() <= 80),
@@ -427,7 +427,7 @@ mod tests {
         ] {
             assert!(text.contains(words), "{text}");
         }
-        let whole = for_people(&standing(&rows, &order(&names)), &rows, page.whole());
+        let whole = for_people(&overview(&rows, &order(&names)), &rows, page.whole());
         assert!(
             whole.contains("about seven") && whole.contains("others"),
             "{whole}"

@@ -12,7 +12,7 @@ pub type Certificates = BTreeMap<String, String>;
 
 /// The lab's initial state, recorded after the setup and before the faults.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Facts {
+pub struct Baseline {
     /// 0 if no member ran.
     pub etcd_cluster_id: u64,
     /// By member name, which is also the node's name.
@@ -34,7 +34,7 @@ pub struct Facts {
 
 /// The input of the grader process.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Assignment {
+pub struct GradeRequest {
     /// The fabric's directory.
     pub fabric_dir: PathBuf,
     /// The grader's certificates. They are passed along because the process may run as a host user
@@ -46,7 +46,7 @@ pub struct Assignment {
     /// The nodes whose etcd members the lab started with.
     pub members: Vec<String>,
     /// `None` asks the process to record them.
-    pub facts: Option<Facts>,
+    pub baseline: Option<Baseline>,
     pub checks: Vec<Check>,
     /// The result of each check's command, if it has one, in the order of `checks`.
     pub ran: Vec<Option<Ran>>,
@@ -55,7 +55,7 @@ pub struct Assignment {
 /// A line of the grader process's output.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Answer {
-    Facts(Facts),
+    Baseline(Baseline),
     /// One for each check, in order.
     Outcomes(Vec<Outcome>),
     /// The grader itself failed.

@@ -11,17 +11,17 @@ use std::{
 use sandbox::Fabric;
 
 use crate::{
-    assignment::{Answer, Assignment, Facts},
     live::{Api, Etcd, Found, Identity},
     node::Node,
-    patience::Patience,
-    probe::{SETTLE, Scene, uid},
+    probe::{ProbeContext, SETTLE, uid},
     probes,
+    request::{Answer, Baseline, GradeRequest},
+    retry_budget::RetryBudget,
 };
 
-/// The entry point: reads an [`Assignment`] from standard input and writes [`Answer`]s to standard
+/// The entry point: reads an [`GradeRequest`] from standard input and writes [`Answer`]s to standard
 /// output, as lines of JSON.
-pub fn inside(_: Vec<OsString>) -> ExitCode {
+pub fn run(_: Vec<OsString>) -> ExitCode {
     let answer = match read_assignment() {
         Ok(assignment) => look(&assignment),
         Err(error) => Answer::Trouble(format!("the grader could not read its input: {error}")),
@@ -32,7 +32,7 @@ pub fn inside(_: Vec<OsString>) -> ExitCode {
     }
 }
 
-fn read_assignment() -> Result<Assignment, String> {
+fn read_assignment() -> Result<GradeRequest, String> {
     let mut text = String::new();
     io::stdin()
         .read_to_string(&mut text)
@@ -40,7 +40,7 @@ fn read_assignment() -> Result<Assignment, String> {
     serde_json::from_str(&text).map_err(|error| error.to_string())
 }
 
-fn look(assignment: &Assignment) -> Answer {
+fn look(assignment: &GradeRequest) -> Answer {
     let fabric = match Fabric::attach(&assignment.fabric_dir) {
         Ok(Some(fabric)) => fabric,
         Ok(None) => return Answer::Trouble("the lab is not running".into()),
@@ -65,7 +65,7 @@ fn tell_looking(check: usize) {
 }
 
 /// Records the initial state, or runs the checks.
-async fn answer(assignment: &Assignment, fabric: &Fabric) -> Answer {
+async fn answer(assignment: &GradeRequest, fabric: &Fabric) -> Answer {
     let control_plane = assignment
         .control_plane
         .as_ref()
@@ -77,17 +77,17 @@ async fn answer(assignment: &Assignment, fabric: &Fabric) -> Answer {
         Ok(clients) => clients,
         Err(reason) => return Answer::Trouble(reason),
     };
-    let Some(facts) = &assignment.facts else {
-        return match facts_now(assignment, fabric, &etcd, &api).await {
-            Ok(facts) => Answer::Facts(facts),
+    let Some(baseline) = &assignment.baseline else {
+        return match current_baseline(assignment, fabric, &etcd, &api).await {
+            Ok(baseline) => Answer::Baseline(baseline),
             Err(reason) => Answer::Trouble(reason),
         };
     };
     let mut outcomes = Vec::new();
-    let patience = Patience::default();
+    let retry_budget = RetryBudget::default();
     for (at, check) in assignment.checks.iter().enumerate() {
         tell_looking(at);
-        let scene = Scene {
+        let context = ProbeContext {
             node: Node {
                 fabric,
                 name: &check.node,
@@ -99,21 +99,21 @@ async fn answer(assignment: &Assignment, fabric: &Fabric) -> Answer {
                 .copied()
                 .unwrap_or(control_plane),
             has_kubernetes: assignment.control_plane.is_some(),
-            facts,
+            baseline,
             etcd: &etcd,
             api: &api,
-            patience: &patience,
+            retry_budget: &retry_budget,
             certificates: &assignment.certificates,
             ran: assignment.ran.get(at).and_then(Option::as_ref),
         };
-        outcomes.push(probes::run(check, &scene).await);
+        outcomes.push(probes::run(check, &context).await);
     }
     Answer::Outcomes(outcomes)
 }
 
 /// The state of the most up-to-date member of the original cluster. Some members may lag, or have
 /// been stopped by the setup. `None` if the lab starts without members.
-async fn furthest_on(assignment: &Assignment, etcd: &Etcd) -> Result<Option<Identity>, String> {
+async fn furthest_on(assignment: &GradeRequest, etcd: &Etcd) -> Result<Option<Identity>, String> {
     let (mut furthest, mut trouble) = (None::<Identity>, None);
     for name in &assignment.members {
         let address = assignment.addresses.get(name);
@@ -130,32 +130,32 @@ async fn furthest_on(assignment: &Assignment, etcd: &Etcd) -> Result<Option<Iden
     }
 }
 
-async fn facts_now(
-    assignment: &Assignment,
+async fn current_baseline(
+    assignment: &GradeRequest,
     fabric: &Fabric,
     etcd: &Etcd,
     api: &Api,
-) -> Result<Facts, String> {
-    let mut facts = Facts::default();
-    let known = Patience::default()
+) -> Result<Baseline, String> {
+    let mut baseline = Baseline::default();
+    let known = RetryBudget::default()
         .until(SETTLE, async || furthest_on(assignment, etcd).await)
         .await?;
     if let Some(identity) = known {
-        facts.etcd_cluster_id = identity.cluster_id;
-        facts.revision = identity.revision;
-        facts.raft_term = identity.raft_term;
-        facts.leader = identity
+        baseline.etcd_cluster_id = identity.cluster_id;
+        baseline.revision = identity.revision;
+        baseline.raft_term = identity.raft_term;
+        baseline.leader = identity
             .members
             .iter()
             .find(|member| member.id == identity.leader)
             .map(|member| member.name.clone())
             .unwrap_or_default();
         for member in identity.members {
-            facts.etcd_member_ids.insert(member.name, member.id);
+            baseline.etcd_member_ids.insert(member.name, member.id);
         }
     }
     if assignment.control_plane.is_some() {
-        facts.kube_system_uid = match api
+        baseline.kube_system_uid = match api
             .get(&resources::NAMESPACES.path("", "kube-system"))
             .await?
         {
@@ -165,7 +165,7 @@ async fn facts_now(
     }
     for name in assignment.addresses.keys() {
         let node = Node { fabric, name };
-        facts.manifests.extend(probes::manifest::all(&node));
+        baseline.manifests.extend(probes::manifest::all(&node));
     }
-    Ok(facts)
+    Ok(baseline)
 }

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use grade::{Paper, paper::ItemReport, verdict::points};
+use grade::{ExamReport, exam_report::ItemReport, verdict::points};
 
 use super::{grades::verdict, tasks::LISTED_LABS};
 use crate::{
@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// Renders an exam's grade: one line per lab on a terminal, otherwise with all findings.
-pub fn paper(paper: &Paper, page: Page) -> String {
+pub fn paper(paper: &ExamReport, page: Page) -> String {
     let labs = match page.rows {
         Some(_) => table(paper, page),
         None => paper.items.iter().map(|one| item(one, page)).collect(),
@@ -62,7 +62,7 @@ fn is_weak(item: &ItemReport) -> bool {
 }
 
 /// One line per lab, with the tasks that were lost.
-fn table(paper: &Paper, page: Page) -> String {
+fn table(paper: &ExamReport, page: Page) -> String {
     let width = paper.items.iter().map(|item| item.lab.chars().count());
     let width = width.max().unwrap_or(0);
     let mut text = String::new();
@@ -115,7 +115,7 @@ pub fn item(item: &ItemReport, page: Page) -> String {
 }
 
 /// The verdict, the score and the time used.
-fn result(paper: &Paper, page: Page) -> String {
+fn result(paper: &ExamReport, page: Page) -> String {
     let score = format!(
         "{} of 100 %, pass mark {} %; {} of {} minutes used",
         points(paper.earned_hundredths),
@@ -147,7 +147,7 @@ mod tests {
     fn the_grade_of_a_long_exam_keeps_its_competencies() {
         let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../labs/packs/cka.toml");
         let pack = grade::load_pack(&file).expect("a pack");
-        let grade = Paper::new(&pack, 1, 0, vec![None; pack.items.len()]);
+        let grade = ExamReport::new(&pack, 1, 0, vec![None; pack.items.len()]);
         let page = Page {
             paint: Paint { on: false },
             columns: Some(80),

@@ -14,15 +14,15 @@ const PAUSE: Duration = Duration::from_millis(100);
 
 /// The remaining budget. Successful waits are free, because a cluster starts piece by piece.
 #[derive(Debug)]
-pub struct Patience(Mutex<Duration>);
+pub struct RetryBudget(Mutex<Duration>);
 
-impl Default for Patience {
+impl Default for RetryBudget {
     fn default() -> Self {
         Self(Mutex::new(ALL_CHECKS))
     }
 }
 
-impl Patience {
+impl RetryBudget {
     /// Calls `look` at least once, and retries errors for up to `at_most`. `look` should return
     /// `Ok` for any result that waiting won't change.
     ///
@@ -61,9 +61,9 @@ mod tests {
     use super::*;
 
     /// How often and how long something that never comes is looked at.
-    async fn wait_in_vain(patience: &Patience) -> (u32, Duration) {
+    async fn wait_in_vain(retry_budget: &RetryBudget) -> (u32, Duration) {
         let (mut looks, begun) = (0, Instant::now());
-        let seen = patience.until(Duration::from_secs(3), async || {
+        let seen = retry_budget.until(Duration::from_secs(3), async || {
             looks += 1;
             Err::<(), _>("not yet")
         });
@@ -73,23 +73,23 @@ mod tests {
 
     #[tokio::test]
     async fn what_never_comes_uses_the_patience_up_and_is_looked_at_once_from_then_on() {
-        let patience = Patience(Mutex::new(Duration::from_millis(250)));
-        let (looks, waited) = wait_in_vain(&patience).await;
+        let retry_budget = RetryBudget(Mutex::new(Duration::from_millis(250)));
+        let (looks, waited) = wait_in_vain(&retry_budget).await;
         assert!(looks > 1, "{looks}");
         assert!(waited < Duration::from_secs(3), "{waited:?}");
-        patience.take(Duration::from_millis(250));
-        assert_eq!(wait_in_vain(&patience).await.0, 1);
+        retry_budget.take(Duration::from_millis(250));
+        assert_eq!(wait_in_vain(&retry_budget).await.0, 1);
     }
 
     #[tokio::test]
     async fn what_comes_costs_no_patience() {
-        let patience = Patience::default();
+        let retry_budget = RetryBudget::default();
         let mut looks = 0;
-        let seen = patience.until(Duration::from_secs(3), async || {
+        let seen = retry_budget.until(Duration::from_secs(3), async || {
             looks += 1;
             if looks < 3 { Err(()) } else { Ok(looks) }
         });
         assert_eq!(seen.await, Ok(3));
-        assert_eq!(patience.left(), ALL_CHECKS);
+        assert_eq!(retry_budget.left(), ALL_CHECKS);
     }
 }

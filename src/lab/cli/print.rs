@@ -8,7 +8,7 @@ use crate::paint::Paint;
 
 macro_rules! print {
     ($($words:tt)*) => {
-        $crate::talk::write(::std::io::stdout(), $crate::paint::Paint::for_stdout, &format!($($words)*))
+        $crate::print::write(::std::io::stdout(), $crate::paint::Paint::for_stdout, &format!($($words)*))
     };
 }
 
@@ -19,7 +19,7 @@ macro_rules! println {
 
 macro_rules! eprint {
     ($($words:tt)*) => {
-        $crate::talk::write(::std::io::stderr(), $crate::paint::Paint::for_stderr, &format!($($words)*))
+        $crate::print::write(::std::io::stderr(), $crate::paint::Paint::for_stderr, &format!($($words)*))
     };
 }
 
