@@ -240,6 +240,7 @@ const TOP: &[&str] = &[
     "SECURITY.md",
     "book",
     "build.rs",
+    "deny.toml",
     "fixtures",
     "labs",
     "src",

@@ -44,3 +44,13 @@ jobs:
         run: |
           git config --global --add safe.directory "$PWD"
           "$SCRIPT"
+
+  spelling-and-dependencies:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v4
+      - uses: crate-ci/typos@v1
+      - uses: EmbarkStudios/cargo-deny-action@v2
+        with:
+          command: check bans licenses sources
