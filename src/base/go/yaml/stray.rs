@@ -19,7 +19,10 @@ pub(super) struct Place {
 /// The first stray character in the first document, and go-yaml's message for it.
 pub(super) fn first(text: &str) -> Option<(Place, &'static str)> {
     // Kubernetes reads JSON with another parser, which allows tabs anywhere.
-    if text.trim_start().starts_with(['{', '[']) {
+    let mut values = serde_json::Deserializer::from_str(text).into_iter::<serde_json::Value>();
+    if suspects(text).next().is_none()
+        || text.trim_start().starts_with(['{', '[']) && values.all(|value| value.is_ok())
+    {
         return None;
     }
     let offset = |marker: Marker| marker.byte_offset().unwrap_or_default();

@@ -191,12 +191,20 @@ fn errors_have_kubectls_words() {
             "yaml: line 3: found a tab character that violates indentation",
         ),
         (
+            "\t{a: b}\nc: d\n",
+            "yaml: found character that cannot start any token",
+        ),
+        (
             "a:\n  b: [\"c\"\n  d:\n  - e\n",
             "yaml: line 2: did not find expected ',' or ']'",
         ),
         (
             "a:\n  b: {c\nd:\n  e: f\n",
             "yaml: line 2: did not find expected ',' or '}'",
+        ),
+        (
+            "\t{a: b}\nc: d\n",
+            "yaml: found character that cannot start any token",
         ),
         (
             "a:\n  b: [\"c\" \"d\"]\n",
