@@ -150,6 +150,7 @@ fn extreme_numbers_in_workloads_stop_nothing() {
     }
     let output = on_cluster("workers = 1", &(script + include_str!("panics/run.sh")));
     assert!(!output.contains("panicked"), "{output}");
+    assert!(!output.contains("NEVER"), "{output}");
     let before = section(&output, "daemons before");
     assert_eq!(before.lines().count(), 8, "{output}");
     assert_eq!(section(&output, "daemons after"), before, "{output}");

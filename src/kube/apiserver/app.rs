@@ -177,7 +177,7 @@ impl App {
             Some(kv) => match crate::cache::decode(&kv) {
                 Some(value) => Ok(Some((value, kv.mod_revision))),
                 None => Err(Failure::internal(format!(
-                    "unable to decode the object stored at {}: it is not JSON",
+                    "unable to decode the object stored at {}: it is not JSON, or a number is out of range",
                     String::from_utf8_lossy(&kv.key)
                 ))),
             },

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use kube_api::object;
+use kube_api::{object, resources::Registry};
 use parking_lot::Mutex;
 use serde_json::Value;
 use tokio::sync::{mpsc, watch};
@@ -62,11 +62,11 @@ pub struct Listed {
     pub revision: i64,
 }
 
-/// The object of a key, with its revision written into it; `None` if the value is not JSON (a key
-/// that someone put there by hand).
+/// The object of a key, with its revision written into it; `None` if someone put a value there by
+/// hand that is not JSON, or has a number too large for its field.
 pub fn decode(kv: &KeyValue) -> Option<Value> {
     let mut value: Value = serde_json::from_slice(&kv.value).ok()?;
-    if !value.is_object() {
+    if !value.is_object() || has_wide_number(&value) && !fits_its_kind(&value) {
         return None;
     }
     object::set(
@@ -75,6 +75,27 @@ pub fn decode(kv: &KeyValue) -> Option<Value> {
         Value::from(kv.mod_revision.to_string()),
     );
     Some(value)
+}
+
+/// Whether any number needs more than 32 bits. Few objects have one, so only those are checked.
+fn has_wide_number(value: &Value) -> bool {
+    match value {
+        Value::Number(number) => number.as_i64().is_none_or(|n| i32::try_from(n).is_err()),
+        Value::Array(items) => items.iter().any(has_wide_number),
+        Value::Object(fields) => fields.values().any(has_wide_number),
+        _ => false,
+    }
+}
+
+/// Clients rely on the ranges of a built-in kind's fields.
+fn fits_its_kind(value: &Value) -> bool {
+    let mut kinds = Registry::builtin().iter();
+    let kind =
+        kinds.find(|one| value["kind"] == *one.kind && value["apiVersion"] == one.api_version());
+    match kind {
+        Some(kind) => kind.decode(&mut value.clone()).is_ok(),
+        None => value["kind"].is_string() && value["apiVersion"].is_string(),
+    }
 }
 
 impl Cache {

@@ -120,7 +120,7 @@ fn timing(cron: &Value, now: i64) -> std::result::Result<Timing, (&'static str, 
     let created = time_at(cron, "metadata.creationTimestamp").unwrap_or(now);
     let last = time_at(cron, "status.lastScheduleTime").unwrap_or(created);
     let deadline = int(cron, "spec.startingDeadlineSeconds");
-    let since = deadline.map_or(last, |seconds| last.max(now.saturating_sub(seconds)));
+    let since = deadline.map_or(last, |seconds| last.max(now.saturating_sub(seconds.max(0))));
     let Some(first) = schedule.next(&zone, since) else {
         let why = "time difference between two schedules is less than 1 second";
         return Err((

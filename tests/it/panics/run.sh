@@ -45,6 +45,16 @@ try get configmaps -o jsonpath='{.items[9223372036854775807]}'
 printf '[Service]\nType=oneshot\nExecStart=/bin/true\nTimeoutStartSec=10000000000000000000\n' >/etc/systemd/system/slow.service
 systemctl daemon-reload
 systemctl start slow
+# Objects can also be written straight into etcd, without validation.
+store() {
+  local pki=/etc/kubernetes/pki/etcd
+  sed "$2" | etcdctl --cacert=$pki/ca.crt --cert=$pki/server.crt --key=$pki/server.key put /registry/$1/limited/raw
+}
+raw=(raw -n limited --image=busybox --dry-run=server -o json)
+kubectl create deployment "${raw[@]}" </dev/null | store deployments 's/"replicas": 1/"replicas": 9223372036854775807/'
+kubectl create cronjob "${raw[@]}" --schedule='* * * * *' </dev/null |
+  store cronjobs 's/"schedule"/"startingDeadlineSeconds": -9223372036854775808, &/'
+kubectl -n limited get deployment raw 2>&1 | grep -q 'out of range' || echo "NEVER: the stored Deployment is refused"
 for namespace in limited unlimited; do
   try -n $namespace get $kinds -o wide
   try -n $namespace describe $kinds --show-events=false
