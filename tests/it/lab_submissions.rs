@@ -294,6 +294,15 @@ fn a_resumed_run_belongs_to_the_lab_and_the_pack_that_set_it_up() {
         "{resumed:?}"
     );
 
+    // A saved run is found by its name, wherever its lab is.
+    write_lab(&home, "elsewhere/far", "/root/done");
+    run(
+        &mut home.kubedrill(["start", "elsewhere/far"]),
+        "touch /root/done",
+    )
+    .expect(0);
+    run(&mut home.kubedrill(["start", "far", "--resume"]), "").expect(0);
+
     let pack = "[pack]\nid = \"trial\"\ntitle = \"An exam\"\n\
                 [[item]]\nlab = \"small\"\nweight = 100\ncompetency = \"storage/volumes\"\n";
     write_lab(&home, "other/small", "/root/done");

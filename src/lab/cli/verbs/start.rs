@@ -2,7 +2,7 @@
 
 use std::{
     io::{self, IsTerminal, Write},
-    path::Path,
+    path::{Path, PathBuf},
     process::Child,
     sync::atomic::Ordering,
     time::Duration,
@@ -35,7 +35,7 @@ use crate::{
 };
 
 pub fn run(args: Start) -> Result<u8, Error> {
-    let dir = find::lab(&args.lab)?;
+    let dir = find::lab(&args.lab).or_else(|error| saved_lab_dir(&args.lab).ok_or(error))?;
     let session = Session::at(&host::home()?, &Name::from_dir(&dir)?);
     let interactive = io::stdin().is_terminal();
     let watched = session.clone();
@@ -82,6 +82,13 @@ pub fn run(args: Start) -> Result<u8, Error> {
         running_lab = with_progress("starting", |on_event| running_lab.reset(on_event))?;
     };
     farewell(&running_lab, &control)
+}
+
+/// The directory of the saved run `name`, whose lab need not be on the search path.
+fn saved_lab_dir(name: &str) -> Option<PathBuf> {
+    let session = Session::at(&host::home().ok()?, &name.parse().ok()?);
+    let dir = session.load().ok()?.lab_dir;
+    dir.ends_with(&session.name).then_some(dir)
 }
 
 /// Refuses to resume the run of another lab with the same name as the one in `dir`.
