@@ -12,7 +12,7 @@ fn alone(home: &Home, args: &[&str]) -> Command {
     let copy = folder.join("kubedrill");
     if !copy.exists() {
         fs::create_dir(&folder).expect("a folder");
-        fs::copy(program(), &copy).expect("copied");
+        crate::support::copy_tree(&program(), &copy);
     }
     let mut command = Command::new(copy);
     command.args(args);

@@ -516,8 +516,8 @@ fn an_ordinary_user_too() {
     let dir = tempfile::tempdir().expect("a directory");
     fs::set_permissions(dir.path(), fs::Permissions::from_mode(0o777)).expect("open it");
     let (tests, kubedrill) = (dir.path().join("tests"), dir.path().join("kubedrill"));
-    fs::copy(std::env::current_exe().expect("this program"), &tests).expect("copy");
-    fs::copy(program(), &kubedrill).expect("copy");
+    crate::support::copy_tree(&std::env::current_exe().expect("this program"), &tests);
+    crate::support::copy_tree(&program(), &kubedrill);
     let output = Command::new(&tests)
         .args([
             &name_of(""),

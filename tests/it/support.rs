@@ -51,7 +51,8 @@ pub fn peer(path: &str) -> Command {
     command
 }
 
-/// Copies a file or a directory, like `cp -r`.
+/// Copies a file or a directory, like `cp -r`. Use it for programs too: a file that this process
+/// wrote may still be open in a child that another test forked, and then it can't be executed.
 #[track_caller]
 pub fn copy_tree(from: &Path, to: &Path) {
     assert_cmd::Command::new("cp")
@@ -478,8 +479,8 @@ pub fn again_as_an_ordinary_user(module: &str, skip: &[&str]) {
     let dir = tempfile::tempdir().expect("a directory");
     fs::set_permissions(dir.path(), fs::Permissions::from_mode(0o777)).expect("open it");
     let (tests, kubedrill) = (dir.path().join("tests"), dir.path().join("kubedrill"));
-    fs::copy(env::current_exe().expect("this program"), &tests).expect("copy");
-    fs::copy(program(), &kubedrill).expect("copy");
+    copy_tree(&env::current_exe().expect("this program"), &tests);
+    copy_tree(&program(), &kubedrill);
     let copied = Command::new("cp")
         .arg("-r")
         .args([&labs(), &dir.path().join("labs")])
