@@ -1,4 +1,5 @@
-//! The API client: requests, watches, informers, work queues, events and leader election.
+//! The API client: requests, watches, informers, work queues, events, leader election, and typed
+//! views of Pods and Nodes.
 
 #![forbid(unsafe_code)]
 
@@ -10,6 +11,7 @@ mod informer;
 pub mod leader;
 mod objects;
 mod queue;
+mod views;
 mod watch;
 
 pub use client::{APPLY_PATCH, Client, JSON_PATCH, MERGE_PATCH, STRATEGIC_PATCH};
@@ -18,4 +20,5 @@ pub use error::{Error, Result};
 pub use events::{EventSink, Recorder};
 pub use informer::Store;
 pub use queue::{Queue, work};
+pub use views::{Node, Phase, Pod};
 pub use watch::{Change, Lines};

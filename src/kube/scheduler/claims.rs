@@ -7,32 +7,53 @@ use kube_api::object::{self, list, strings, text};
 use kube_api::volumes::{
     best, check_owner, claim_name, claim_names, is_reserved, is_usable_on, reserve, waits_for_pod,
 };
+use kube_client::{Node, Pod};
 use serde_json::Value;
 
 const UNBOUND: &str = "pod has unbound immediate PersistentVolumeClaims";
-const ELSEWHERE: &str = "node(s) didn't match PersistentVolume's node affinity";
-const NO_VOLUME: &str = "node(s) didn't find available persistent volumes to bind";
-const LOST: &str = "node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)";
-pub const IN_USE: &str = "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod \
-    access mode already in-use by another pod";
+
+/// Why a Pod can't have its volumes on a node.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum VolumeConflict {
+    NodeAffinity,
+    NoVolume,
+    Lost,
+    InUse,
+}
+
+impl VolumeConflict {
+    pub fn message(self) -> &'static str {
+        match self {
+            Self::NodeAffinity => "node(s) didn't match PersistentVolume's node affinity",
+            Self::NoVolume => "node(s) didn't find available persistent volumes to bind",
+            Self::Lost => {
+                "node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)"
+            }
+            Self::InUse => {
+                "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod \
+                 access mode already in-use by another pod"
+            }
+        }
+    }
+}
 
 /// The Pod's claims, or why they make it unschedulable on any node. `claim` looks one up by
 /// `namespace/name`, and `class` looks up a StorageClass.
-pub fn of_pod(
-    pod: &Value,
+pub fn for_pod(
+    pod: Pod<'_>,
     claim: impl Fn(&str) -> Option<Arc<Value>>,
     class: impl Fn(&str) -> Option<Arc<Value>>,
 ) -> Result<Vec<Arc<Value>>, String> {
     let mut claims = Vec::new();
-    for volume in list(pod, "spec.volumes") {
-        let Some(name) = claim_name(pod, volume) else {
+    for volume in list(pod.json(), "spec.volumes") {
+        let Some(name) = claim_name(pod.json(), volume) else {
             continue;
         };
         let (what, is_ephemeral) = (
             format!("persistentvolumeclaim \"{name}\""),
             volume["ephemeral"].is_object(),
         );
-        let Some(claim) = claim(&format!("{}/{name}", object::namespace(pod))) else {
+        let Some(claim) = claim(&format!("{}/{name}", pod.namespace())) else {
             return Err(match is_ephemeral {
                 true => format!("waiting for ephemeral volume controller to create the {what}"),
                 false => format!("{what} not found"),
@@ -48,7 +69,7 @@ pub fn of_pod(
             return Err(format!("{what} is being deleted"));
         }
         if is_ephemeral {
-            check_owner(pod, &claim)?;
+            check_owner(pod.json(), &claim)?;
         }
         if !claims.contains(&claim) {
             claims.push(claim);
@@ -68,11 +89,11 @@ pub fn of_pod(
 }
 
 /// Whether `other` uses one of these claims that allows only one Pod.
-pub fn is_taken_by(claims: &[Arc<Value>], other: &Value) -> bool {
+pub fn is_taken_by(claims: &[Arc<Value>], other: Pod<'_>) -> bool {
     claims.iter().any(|claim| {
         strings(claim, "spec.accessModes").any(|mode| mode == "ReadWriteOncePod")
-            && object::namespace(other) == object::namespace(claim)
-            && claim_names(other).any(|name| name == object::name(claim))
+            && other.namespace() == object::namespace(claim)
+            && claim_names(other.json()).any(|name| name == object::name(claim))
     })
 }
 
@@ -80,22 +101,22 @@ pub fn is_taken_by(claims: &[Arc<Value>], other: &Value) -> bool {
 pub fn reservations(
     claims: &[Arc<Value>],
     volumes: &[Arc<Value>],
-    node: &Value,
-) -> Result<Vec<Value>, &'static str> {
+    node: Node<'_>,
+) -> Result<Vec<Value>, VolumeConflict> {
     let mut free = volumes.to_vec();
-    free.retain(|volume| is_reserved(volume) || is_usable_on(volume, node));
+    free.retain(|volume| is_reserved(volume) || is_usable_on(volume, node.json()));
     let mut updates = Vec::new();
     for claim in claims {
         if is_bound(claim) {
             let name = text(claim, "spec.volumeName");
             let volume = volumes.iter().find(|volume| object::name(volume) == name);
-            if !is_usable_on(volume.ok_or(LOST)?, node) {
-                return Err(ELSEWHERE);
+            if !is_usable_on(volume.ok_or(VolumeConflict::Lost)?, node.json()) {
+                return Err(VolumeConflict::NodeAffinity);
             }
             continue;
         }
-        let volume = best(claim, &free).filter(|volume| is_usable_on(volume, node));
-        let volume = volume.ok_or(NO_VOLUME)?;
+        let volume = best(claim, &free).filter(|volume| is_usable_on(volume, node.json()));
+        let volume = volume.ok_or(VolumeConflict::NoVolume)?;
         free.retain(|other| !Arc::ptr_eq(other, &volume));
         if !is_reserved(&volume) {
             updates.push(reserve(&volume, claim));
@@ -142,7 +163,7 @@ mod tests {
             };
             let late = Arc::new(json!({"volumeBindingMode": "WaitForFirstConsumer"}));
             let class = |name: &str| (name == "late").then(|| Arc::clone(&late));
-            assert_eq!(of_pod(&pod, found, class).err().as_deref(), expected);
+            assert_eq!(for_pod(Pod(&pod), found, class).err().as_deref(), expected);
         }
     }
 
@@ -171,16 +192,16 @@ mod tests {
         for (claims, node, expected) in [
             ("x", "a", Ok("a1")),
             ("x y", "b", Ok("b1 b2")),
-            ("x y", "a", Err(NO_VOLUME)),
+            ("x y", "a", Err(VolumeConflict::NoVolume)),
             ("owner", "b", Ok("")),
-            ("owner", "a", Err(NO_VOLUME)),
+            ("owner", "a", Err(VolumeConflict::NoVolume)),
             ("bound:b3", "b", Ok("")),
-            ("bound:b3", "a", Err(ELSEWHERE)),
-            ("bound:gone", "a", Err(LOST)),
+            ("bound:b3", "a", Err(VolumeConflict::NodeAffinity)),
+            ("bound:gone", "a", Err(VolumeConflict::Lost)),
         ] {
             let all: Vec<_> = claims.split(' ').map(claim).collect();
-            let names =
-                reservations(&all, &volumes, &json!({"metadata": {"name": node}})).map(|updates| {
+            let names = reservations(&all, &volumes, Node(&json!({"metadata": {"name": node}})))
+                .map(|updates| {
                     updates
                         .iter()
                         .map(object::name)

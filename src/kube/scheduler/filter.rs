@@ -2,181 +2,220 @@
 //! `pkg/scheduler/framework/plugins` (1.37).
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
-use kube_api::object::{self, at, flag, int, list, text};
+use kube_api::object::{at, int, list, text};
 use kube_api::placement::{self, affinity_matches, term_matches, tolerates, untolerated};
 use kube_api::pod_resources::{self, Amounts, requests};
 use kube_api::quantity::Quantity;
 use kube_api::selector::LabelSelector;
+use kube_client::{Node, Pod};
 use serde_json::{Value, json};
 
-/// Why the Pod can't have its volumes on a node.
-type VolumeConflict<'a> = &'a dyn Fn(&Value) -> Option<&'static str>;
+use crate::claims::VolumeConflict;
 
-fn used(placed: &[(Arc<Value>, String)], node: &str) -> (Amounts, i64) {
+/// Checks whether the Pod can have its volumes on a node.
+type VolumeFilter<'a> = &'a dyn Fn(Node<'_>) -> Result<(), VolumeConflict>;
+
+/// A Pod that is bound to a node, or assumed to be.
+pub struct Assigned<'a> {
+    pub pod: Pod<'a>,
+    pub node_name: String,
+}
+
+/// The filter that rules a node out.
+enum Reason {
+    Unschedulable,
+    UntoleratedTaint,
+    NodeAffinity,
+    PortConflict,
+    Resources {
+        too_many_pods: bool,
+        insufficient: Vec<String>,
+        fits_empty_node: bool,
+    },
+    Volumes(VolumeConflict),
+    PodAntiAffinity,
+    PodAffinity,
+}
+
+impl Reason {
+    /// Whether removing other Pods could make the node feasible.
+    fn preemption_may_help(&self) -> bool {
+        match self {
+            Self::PortConflict | Self::PodAntiAffinity => true,
+            Self::Resources {
+                fits_empty_node, ..
+            } => *fits_empty_node,
+            Self::Volumes(conflict) => *conflict == VolumeConflict::InUse,
+            Self::Unschedulable
+            | Self::UntoleratedTaint
+            | Self::NodeAffinity
+            | Self::PodAffinity => false,
+        }
+    }
+
+    /// Only resources can have more than one.
+    fn messages(&self) -> Vec<String> {
+        let message = match self {
+            Self::Unschedulable => "node(s) were unschedulable",
+            Self::UntoleratedTaint => "node(s) had untolerated taint(s)",
+            Self::NodeAffinity => placement::AFFINITY_MISMATCH,
+            Self::PortConflict => placement::PORT_CONFLICT,
+            Self::Resources {
+                too_many_pods,
+                insufficient,
+                ..
+            } => {
+                let pods = too_many_pods.then(|| "Too many pods".to_owned());
+                let others = insufficient
+                    .iter()
+                    .map(|name| format!("Insufficient {name}"));
+                return others.chain(pods).collect();
+            }
+            Self::Volumes(conflict) => conflict.message(),
+            Self::PodAntiAffinity => "node(s) didn't match pod anti-affinity rules",
+            Self::PodAffinity => "node(s) didn't match pod affinity rules",
+        };
+        vec![message.to_owned()]
+    }
+}
+
+fn pods_on<'a>(node: Node<'a>, assigned: &'a [Assigned<'a>]) -> impl Iterator<Item = Pod<'a>> {
+    let here = assigned
+        .iter()
+        .filter(move |other| other.node_name == node.name());
+    here.map(|other| other.pod)
+}
+
+/// The total requests and the number of the node's Pods.
+fn used(node: Node<'_>, assigned: &[Assigned<'_>]) -> (Amounts, i64) {
     let mut total = Amounts::new();
     let mut count = 0;
-    for (pod, _) in placed.iter().filter(|(_, on)| on == node) {
+    for pod in pods_on(node, assigned) {
         count += 1;
-        pod_resources::add(&mut total, &requests(pod));
+        pod_resources::add(&mut total, &requests(pod.json()));
     }
     (total, count)
 }
 
-fn allocatable(node: &Value, name: &str) -> Quantity {
-    at(node, "status.allocatable")
-        .get(name)
-        .and_then(Value::as_str)
-        .and_then(Quantity::parse)
-        .unwrap_or(Quantity::ZERO)
-}
-
-/// Why the Pod does not fit, resource by resource.
-fn lacking(pod: &Value, node: &Value, placed: &[(Arc<Value>, String)]) -> Vec<String> {
-    let mut reasons = Vec::new();
-    let (used, count) = used(placed, object::name(node));
-    let most = allocatable(node, "pods").value();
-    if most > 0 && count + 1 > most {
-        reasons.push("Too many pods".to_string());
-    }
-    for (name, wanted) in requests(pod) {
-        if wanted == Quantity::ZERO || wanted.value() == 0 {
-            continue;
-        }
-        let after = used
-            .get(&name)
-            .copied()
-            .unwrap_or(Quantity::ZERO)
-            .plus(wanted);
-        if after > allocatable(node, &name) {
-            reasons.push(format!("Insufficient {name}"));
+fn filter_resources(pod: Pod<'_>, node: Node<'_>, assigned: &[Assigned<'_>]) -> Result<(), Reason> {
+    let (used, count) = used(node, assigned);
+    let most = node.allocatable("pods").value();
+    let too_many_pods = most > 0 && count >= most;
+    let (mut insufficient, mut fits_empty_node) = (Vec::new(), true);
+    for (name, wanted) in requests(pod.json()) {
+        let allocatable = node.allocatable(&name);
+        let taken = used.get(&name).copied().unwrap_or(Quantity::ZERO);
+        fits_empty_node &= wanted <= allocatable;
+        if wanted.value() != 0 && taken.plus(wanted) > allocatable {
+            insufficient.push(name);
         }
     }
-    reasons
+    if !too_many_pods && insufficient.is_empty() {
+        return Ok(());
+    }
+    Err(Reason::Resources {
+        too_many_pods,
+        insufficient,
+        fits_empty_node,
+    })
 }
 
 /// Required anti-affinity and affinity between Pods.
-fn pod_affinity(
-    pod: &Value,
-    node: &Value,
-    nodes: &[Arc<Value>],
-    placed: &[(Arc<Value>, String)],
-) -> Option<&'static str> {
+fn filter_pod_affinity(
+    pod: Pod<'_>,
+    node: Node<'_>,
+    nodes: &[Node<'_>],
+    assigned: &[Assigned<'_>],
+) -> Result<(), Reason> {
     let terms = |kind: &str| {
-        list(
-            pod,
-            &format!("spec.affinity.{kind}.requiredDuringSchedulingIgnoredDuringExecution"),
-        )
-        .to_vec()
+        let path = format!("spec.affinity.{kind}.requiredDuringSchedulingIgnoredDuringExecution");
+        list(pod.json(), &path)
     };
-    let topology = |node: &Value, key: &str| object::label(node, key).to_string();
     let hits = |term: &Value| {
         let selector = LabelSelector::from_object(at(term, "labelSelector"));
         let key = text(term, "topologyKey");
-        let here = topology(node, key);
-        let spaces = list(term, "namespaces");
-        placed.iter().any(|(other, on)| {
-            let space = object::namespace(other);
-            let in_scope = if spaces.is_empty() {
-                space == object::namespace(pod)
-            } else {
-                spaces.iter().any(|s| s == space)
+        let here = node.label(key);
+        let namespaces = list(term, "namespaces");
+        assigned.iter().any(|other| {
+            let in_scope = match namespaces {
+                [] => other.pod.namespace() == pod.namespace(),
+                listed => listed.iter().any(|name| name == other.pod.namespace()),
             };
             in_scope
-                && selector.matches(at(other, "metadata.labels"))
+                && selector.matches(other.pod.labels())
+                && !here.is_empty()
                 && nodes
                     .iter()
-                    .any(|n| object::name(n) == on && !here.is_empty() && topology(n, key) == here)
+                    .any(|n| n.name() == other.node_name && n.label(key) == here)
         })
     };
-    for term in terms("podAntiAffinity") {
-        if hits(&term) {
-            return Some("node(s) didn't match pod anti-affinity rules");
-        }
+    if terms("podAntiAffinity").iter().any(hits) {
+        return Err(Reason::PodAntiAffinity);
     }
     for term in terms("podAffinity") {
-        let selector = LabelSelector::from_object(at(&term, "labelSelector"));
+        let selector = LabelSelector::from_object(at(term, "labelSelector"));
+        let matches = |pod: Pod<'_>| selector.matches(pod.labels());
         // The first Pod of a group with affinity to itself may go anywhere.
-        let first = selector.matches(at(pod, "metadata.labels"))
-            && !placed
-                .iter()
-                .any(|(other, _)| selector.matches(at(other, "metadata.labels")));
-        if !first && !hits(&term) {
-            return Some("node(s) didn't match pod affinity rules");
+        let first = matches(pod) && !assigned.iter().any(|other| matches(other.pod));
+        if !first && !hits(term) {
+            return Err(Reason::PodAffinity);
         }
     }
-    None
+    Ok(())
 }
 
-/// Why a Pod can't go to a node (several reasons only for resources), and whether preemption could
-/// help.
-fn refuse(
-    pod: &Value,
-    node: &Value,
-    nodes: &[Arc<Value>],
-    placed: &[(Arc<Value>, String)],
-    volume_conflict: VolumeConflict<'_>,
-) -> Option<(Vec<String>, bool)> {
-    let one = |text: String| Some((vec![text], false));
-    let unschedulable = json!({"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"});
-    if flag(node, "spec.unschedulable")
-        && !list(pod, "spec.tolerations")
-            .iter()
-            .any(|t| tolerates(t, &unschedulable))
-    {
-        return one("node(s) were unschedulable".to_string());
+/// Runs the filters in Kubernetes' order, up to the first that fails.
+fn filter(
+    pod: Pod<'_>,
+    node: Node<'_>,
+    nodes: &[Node<'_>],
+    assigned: &[Assigned<'_>],
+    filter_volumes: VolumeFilter<'_>,
+) -> Result<(), Reason> {
+    let cordon = json!({"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"});
+    if node.is_unschedulable() && !pod.tolerations().iter().any(|t| tolerates(t, &cordon)) {
+        return Err(Reason::Unschedulable);
     }
-    if untolerated(pod, node, &["NoSchedule", "NoExecute"]).is_some() {
-        return one("node(s) had untolerated taint(s)".to_string());
+    if untolerated(pod.json(), node.json(), &["NoSchedule", "NoExecute"]).is_some() {
+        return Err(Reason::UntoleratedTaint);
     }
-    if !affinity_matches(pod, node) {
-        return one(placement::AFFINITY_MISMATCH.to_string());
+    if !affinity_matches(pod.json(), node.json()) {
+        return Err(Reason::NodeAffinity);
     }
-    let clash = placed
-        .iter()
-        .filter(|(_, on)| on == object::name(node))
-        .any(|(other, _)| placement::ports_conflict(pod, other));
-    if clash {
-        return Some((vec![placement::PORT_CONFLICT.to_string()], true));
+    if pods_on(node, assigned).any(|other| placement::ports_conflict(pod.json(), other.json())) {
+        return Err(Reason::PortConflict);
     }
-    let lacking = lacking(pod, node, placed);
-    if !lacking.is_empty() {
-        let fits_alone =
-            (requests(pod).iter()).all(|(name, amount)| *amount <= allocatable(node, name));
-        return Some((lacking, fits_alone));
-    }
-    if let Some(why) = volume_conflict(node) {
-        return Some((vec![why.to_string()], why == crate::claims::IN_USE));
-    }
-    pod_affinity(pod, node, nodes, placed).map(|why| (vec![why.to_string()], why.contains("anti")))
+    filter_resources(pod, node, assigned)?;
+    filter_volumes(node).map_err(Reason::Volumes)?;
+    filter_pod_affinity(pod, node, nodes, assigned)
 }
 
 /// The best node, or the message of the `FailedScheduling` event.
 pub fn choose<'a>(
-    pod: &Value,
-    nodes: &'a [Arc<Value>],
-    placed: &[(Arc<Value>, String)],
-    volume_conflict: VolumeConflict<'_>,
-) -> Result<&'a Value, String> {
+    pod: Pod<'_>,
+    nodes: &[Node<'a>],
+    assigned: &[Assigned<'_>],
+    filter_volumes: VolumeFilter<'_>,
+) -> Result<Node<'a>, String> {
     if nodes.is_empty() {
         return Err("no nodes available to schedule pods".to_string());
     }
     let mut reasons: BTreeMap<String, usize> = BTreeMap::new();
     let mut preemptable = 0;
-    let mut best: Option<(i64, &Value)> = None;
-    for node in nodes {
-        match refuse(pod, node, nodes, placed, volume_conflict) {
-            None => {
-                let score = score(pod, node, placed);
+    let mut best: Option<(i64, Node<'a>)> = None;
+    for &node in nodes {
+        match filter(pod, node, nodes, assigned, filter_volumes) {
+            Ok(()) => {
+                let score = score(pod, node, assigned);
                 if best.is_none_or(|(have, _)| score > have) {
                     best = Some((score, node));
                 }
             }
-            Some((why, room)) => {
-                preemptable += usize::from(room);
-                for reason in why {
-                    *reasons.entry(reason).or_default() += 1;
+            Err(reason) => {
+                preemptable += usize::from(reason.preemption_may_help());
+                for message in reason.messages() {
+                    *reasons.entry(message).or_default() += 1;
                 }
             }
         }
@@ -211,38 +250,32 @@ pub fn choose<'a>(
 }
 
 /// Scores a node. Free resources, fewer Pods of the same owner and fewer Pods overall score higher.
-fn score(pod: &Value, node: &Value, placed: &[(Arc<Value>, String)]) -> i64 {
-    let name = object::name(node);
-    let (used, count) = used(placed, name);
+fn score(pod: Pod<'_>, node: Node<'_>, assigned: &[Assigned<'_>]) -> i64 {
+    let (used, count) = used(node, assigned);
     let mut free = 0;
     for resource in ["cpu", "memory"] {
-        let capacity = allocatable(node, resource).milli();
+        let capacity = node.allocatable(resource).milli();
         if capacity > 0 {
             let taken = used.get(resource).map_or(0, |q| q.milli());
             free += (capacity - taken.clamp(0, capacity)) / (capacity / 100).max(1) / 2;
         }
     }
-    let owner = object::controller_of(pod).map_or("", |o| text(o, "uid"));
-    let siblings = placed
-        .iter()
-        .filter(|(other, on)| {
-            on == name
-                && !owner.is_empty()
-                && object::controller_of(other).is_some_and(|o| text(o, "uid") == owner)
-        })
+    let owner = pod.controller_uid();
+    let siblings = pods_on(node, assigned)
+        .filter(|other| owner.is_some() && other.controller_uid() == owner)
         .count();
-    let tainted = i64::from(untolerated(pod, node, &["PreferNoSchedule"]).is_some());
+    let tainted = i64::from(untolerated(pod.json(), node.json(), &["PreferNoSchedule"]).is_some());
     let siblings = i64::try_from(siblings).unwrap_or(0);
     free - siblings * 50 - count.min(100) / 4 - tainted * 300 + preferred(pod, node)
 }
 
-fn preferred(pod: &Value, node: &Value) -> i64 {
+fn preferred(pod: Pod<'_>, node: Node<'_>) -> i64 {
     list(
-        pod,
+        pod.json(),
         "spec.affinity.nodeAffinity.preferredDuringSchedulingIgnoredDuringExecution",
     )
     .iter()
-    .filter(|p| term_matches(at(p, "preference"), node))
+    .filter(|p| term_matches(at(p, "preference"), node.json()))
     .filter_map(|p| int(p, "weight"))
     .sum()
 }
@@ -251,12 +284,10 @@ fn preferred(pod: &Value, node: &Value) -> i64 {
 mod tests {
     use super::*;
 
-    fn node(name: &str, taint: Option<&str>) -> Arc<Value> {
+    fn node(name: &str, taint: Option<&str>) -> Value {
         let taints = taint.map(|key| json!([{"key": key, "effect": "NoSchedule"}]));
-        Arc::new(
-            json!({"metadata": {"name": name, "labels": {"disk": name}}, "spec": {"taints": taints},
-            "status": {"allocatable": {"cpu": "1", "memory": "1Gi", "pods": "110"}}}),
-        )
+        json!({"metadata": {"name": name, "labels": {"disk": name}}, "spec": {"taints": taints},
+            "status": {"allocatable": {"cpu": "1", "memory": "1Gi", "pods": "110"}}})
     }
 
     #[test]
@@ -265,16 +296,50 @@ mod tests {
             node("a", Some("node-role.kubernetes.io/control-plane")),
             node("b", None),
         ];
+        let nodes = nodes.each_ref().map(Node);
+        let choose = |pod: &Value| choose(Pod(pod), &nodes, &[], &|_| Ok(())).map(Node::name);
         let pod = json!({"spec": {"nodeSelector": {"disk": "ssd"}}});
         assert_eq!(
-            choose(&pod, &nodes, &[], &|_| None),
+            choose(&pod),
             Err("0/2 nodes are available: 1 node(s) didn't match Pod's node affinity/selector, 1 node(s) had untolerated taint(s). preemption: 0/2 nodes are available: 2 Preemption is not helpful for scheduling.".to_string())
         );
         let big = json!({"spec": {"containers": [{"resources": {"requests": {"cpu": "4"}}}]}});
         assert_eq!(
-            choose(&big, &nodes, &[], &|_| None),
+            choose(&big),
             Err("0/2 nodes are available: 1 Insufficient cpu, 1 node(s) had untolerated taint(s). preemption: 0/2 nodes are available: 2 Preemption is not helpful for scheduling.".to_string())
         );
-        assert_eq!(choose(&json!({}), &nodes, &[], &|_| None), Ok(&*nodes[1]));
+        assert_eq!(choose(&json!({})), Ok("b"));
+    }
+
+    #[test]
+    fn preemption_may_help_only_if_another_pod_is_in_the_way() {
+        let cpu =
+            |amount: &str| json!({"containers": [{"resources": {"requests": {"cpu": amount}}}]});
+        let affinity = |kind: &str, app: &str| {
+            let term =
+                json!({"topologyKey": "disk", "labelSelector": {"matchLabels": {"app": app}}});
+            json!({"affinity": {kind: {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}})
+        };
+        let node = node("a", None);
+        let other = json!({"metadata": {"labels": {"app": "web"}}, "spec": cpu("600m")});
+        let assigned = [Assigned {
+            pod: Pod(&other),
+            node_name: "a".into(),
+        }];
+        for (spec, volumes, expected) in [
+            (cpu("400m"), Ok(()), None),
+            (cpu("401m"), Ok(()), Some(true)),
+            (cpu("2"), Ok(()), Some(false)),
+            (affinity("podAntiAffinity", "web"), Ok(()), Some(true)),
+            (affinity("podAffinity", "web"), Ok(()), None),
+            (affinity("podAffinity", "db"), Ok(()), Some(false)),
+            (json!({}), Err(VolumeConflict::InUse), Some(true)),
+            (json!({}), Err(VolumeConflict::NoVolume), Some(false)),
+        ] {
+            let (pod, node) = (json!({"spec": spec}), Node(&node));
+            let reason = filter(Pod(&pod), node, &[node], &assigned, &|_| volumes).err();
+            let helps = reason.map(|reason| reason.preemption_may_help());
+            assert_eq!(helps, expected, "{pod} {volumes:?}");
+        }
     }
 }

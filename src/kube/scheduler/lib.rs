@@ -13,9 +13,12 @@ use component::now;
 use kube_api::flags::{Flags, Kind, Table};
 use kube_api::object::{self, at, text};
 use kube_api::resources;
-use kube_client::{Client, Queue, Recorder, Result, Store, work};
+use kube_client::{Client, Node, Pod, Queue, Recorder, Result, Store, work};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
+
+use crate::claims::VolumeConflict;
+use crate::filter::Assigned;
 
 mod claims;
 mod filter;
@@ -103,7 +106,7 @@ fn start(scheduler: &Arc<Scheduler>) {
     let it = Arc::clone(scheduler);
     scheduler
         .pods
-        .on_change(move |old, new| it.pod_changed(old, new));
+        .on_change(move |old, new| it.pod_changed(old.map(Pod), new.map(Pod)));
     let it = Arc::clone(scheduler);
     scheduler.nodes.on_change(move |old, new| {
         let part = |node: Option<&Value>| {
@@ -146,41 +149,48 @@ fn start(scheduler: &Arc<Scheduler>) {
     }
 }
 
-fn waits(pod: &Value) -> bool {
-    text(pod, "spec.nodeName").is_empty()
-        && text(pod, "spec.schedulerName") == NAME
-        && !object::deleting(pod)
-        && !matches!(text(pod, "status.phase"), "Succeeded" | "Failed")
-        && object::list(pod, "spec.schedulingGates").is_empty()
+/// Whether the Pod is this scheduler's to place now.
+fn needs_node(pod: Pod<'_>) -> bool {
+    pod.node_name().is_none() && pod.scheduler_name() == NAME && pod.is_active() && !pod.is_gated()
+}
+
+/// Every unfinished Pod with the node it is on, or will be.
+fn assigned<'a>(pods: &'a [Arc<Value>], assumed: &HashMap<String, String>) -> Vec<Assigned<'a>> {
+    let pods = pods.iter().map(|pod| Pod(pod));
+    pods.filter(|pod| !pod.is_finished())
+        .filter_map(|pod| {
+            let node_name = match pod.node_name() {
+                Some(name) => name.to_owned(),
+                None => assumed.get(&pod.key())?.clone(),
+            };
+            Some(Assigned { pod, node_name })
+        })
+        .collect()
 }
 
 impl Scheduler {
-    fn pod_changed(&self, old: Option<&Value>, new: Option<&Value>) {
+    fn pod_changed(&self, old: Option<Pod<'_>>, new: Option<Pod<'_>>) {
         match new {
-            Some(pod) if waits(pod) => {
+            Some(pod) if needs_node(pod) => {
                 // Our own condition is no reason to try again.
-                let same = old.is_some_and(|o| {
-                    at(o, "spec") == at(pod, "spec")
-                        && at(o, "metadata.labels") == at(pod, "metadata.labels")
+                let same = old.is_some_and(|old| {
+                    old.json()["spec"] == pod.json()["spec"] && old.labels() == pod.labels()
                 });
                 if !same {
-                    self.queue.add(object::key(pod));
+                    self.queue.add(pod.key());
                 }
             }
             Some(pod) => {
-                if !text(pod, "spec.nodeName").is_empty() {
-                    self.assumed.lock().remove(&object::key(pod));
+                if pod.node_name().is_some() {
+                    self.assumed.lock().remove(&pod.key());
                 }
-                let freed = object::deleting(pod)
-                    || matches!(text(pod, "status.phase"), "Succeeded" | "Failed");
-                if freed && old.is_none_or(|o| text(o, "status.phase") != text(pod, "status.phase"))
-                {
+                if !pod.is_active() && old.is_none_or(|old| old.phase() != pod.phase()) {
                     self.retry_all();
                 }
             }
             None => {
                 if let Some(pod) = old {
-                    self.assumed.lock().remove(&object::key(pod));
+                    self.assumed.lock().remove(&pod.key());
                 }
                 self.retry_all();
             }
@@ -189,7 +199,7 @@ impl Scheduler {
 
     fn retry_all(&self) {
         for pod in self.pods.all() {
-            if waits(&pod) {
+            if needs_node(Pod(&pod)) {
                 self.queue.add(object::key(&pod));
             }
         }
@@ -201,16 +211,18 @@ impl Scheduler {
         self.claims.synced().await;
         self.classes.synced().await;
         self.volumes.synced().await;
-        let Some(pod) = self.pods.get(key).filter(|pod| waits(pod)) else {
+        let Some(pod) = self.pods.get(key).filter(|pod| needs_node(Pod(pod))) else {
             return Ok(());
         };
         if self.assumed.lock().contains_key(key) {
             return Ok(());
         }
         let pod = self.pods.resource.typed(&pod);
+        let pod = Pod(&pod);
         let nodes = self.nodes.all();
-        let claims = claims::of_pod(
-            &pod,
+        let nodes: Vec<_> = nodes.iter().map(|node| Node(node)).collect();
+        let claims = claims::for_pod(
+            pod,
             |key| self.claims.get(key),
             |name| self.classes.get(name),
         );
@@ -220,47 +232,34 @@ impl Scheduler {
                 let none = format!("0/{} nodes are available:", nodes.len());
                 let helpless = format!("{} Preemption is not helpful for scheduling", nodes.len());
                 let why = format!("{none} {why}. preemption: {none} {helpless}.");
-                return self.unschedulable(&pod, &why).await;
+                return self.unschedulable(pod, &why).await;
             }
         };
         let volumes = self.volumes.all();
-        let reservations = |node: &Value| claims::reservations(&claims, &volumes, node);
-        let placed = self.placed();
-        let is_taken = (placed.iter()).any(|(other, _)| claims::is_taken_by(&claims, other));
-        let node = filter::choose(&pod, &nodes, &placed, &|node| match is_taken {
-            true => Some(claims::IN_USE),
-            false => reservations(node).err(),
+        let reservations = |node: Node<'_>| claims::reservations(&claims, &volumes, node);
+        // In this order, because a Pod stops being assumed once the cache has its node.
+        let assumed = self.assumed.lock().clone();
+        let pods = self.pods.all();
+        let assigned = assigned(&pods, &assumed);
+        let is_taken = (assigned.iter()).any(|other| claims::is_taken_by(&claims, other.pod));
+        let node = filter::choose(pod, &nodes, &assigned, &|node| match is_taken {
+            true => Err(VolumeConflict::InUse),
+            false => reservations(node).map(drop),
         });
         let node = match node {
             Ok(node) => node,
-            Err(why) => return self.unschedulable(&pod, &why).await,
+            Err(why) => return self.unschedulable(pod, &why).await,
         };
         // The volume controller completes these bindings.
         for volume in reservations(node).unwrap_or_default() {
             let written = self.client.update(&self.volumes.resource, &volume, "");
             self.volumes.observe(&written.await?);
         }
-        self.bind(key, &pod, object::name(node)).await
+        self.bind(key, pod, node).await
     }
 
-    /// Every Pod with the node it is on, or will be.
-    fn placed(&self) -> Vec<(Arc<Value>, String)> {
-        let assumed = self.assumed.lock();
-        self.pods
-            .all()
-            .into_iter()
-            .filter(|pod| !matches!(text(pod, "status.phase"), "Succeeded" | "Failed"))
-            .filter_map(|pod| {
-                let node = match text(&pod, "spec.nodeName") {
-                    "" => assumed.get(&object::key(&pod)).cloned()?,
-                    node => node.to_string(),
-                };
-                Some((pod, node))
-            })
-            .collect()
-    }
-
-    async fn bind(&self, key: &str, pod: &Value, node: &str) -> Result<()> {
+    async fn bind(&self, key: &str, pod: Pod<'_>, node: Node<'_>) -> Result<()> {
+        let (pod, node) = (pod.json(), node.name());
         let (namespace, name) = (object::namespace(pod), object::name(pod));
         let binding = json!({"kind": "Binding", "apiVersion": "v1",
             "metadata": {"name": name, "namespace": namespace, "uid": object::uid(pod)},
@@ -295,7 +294,8 @@ impl Scheduler {
         }
     }
 
-    async fn unschedulable(&self, pod: &Value, why: &str) -> Result<()> {
+    async fn unschedulable(&self, pod: Pod<'_>, why: &str) -> Result<()> {
+        let pod = pod.json();
         self.events
             .with_action("Scheduling")
             .warning(pod, "FailedScheduling", why);
