@@ -18,13 +18,22 @@ const TOO_MANY_MISSED: &str = "too many missed start times. Set or decrease .spe
 const ALREADY_ACTIVE: &str =
     "Not starting job because prior execution is running and concurrency policy is Forbid";
 
+/// Remembers the schedule that the previous sync saw.
+type CronJob = Workload<Option<Schedule>>;
+
+#[derive(PartialEq)]
+struct Schedule {
+    line: String,
+    time_zone: String,
+}
+
 pub fn start(shared: &Arc<Shared>) {
     workload::start(shared, "cronjob-controller", &CRON_JOBS, &[&JOBS], |cron| {
         Box::pin(sync(cron))
     });
 }
 
-async fn sync(cron: &mut Workload) -> Result<()> {
+async fn sync(cron: &mut CronJob) -> Result<()> {
     let jobs = cron.children(&JOBS);
     let mut status = cron.object["status"].clone();
     let mut active = still_active(cron, &jobs).await?;
@@ -50,7 +59,7 @@ async fn sync(cron: &mut Workload) -> Result<()> {
 }
 
 /// The references in `status.active`, without Jobs that have finished or disappeared.
-async fn still_active(cron: &Workload, jobs: &[Arc<Value>]) -> Result<Vec<Value>> {
+async fn still_active(cron: &CronJob, jobs: &[Arc<Value>]) -> Result<Vec<Value>> {
     let mut active = Vec::new();
     for reference in list(&cron.object, "status.active") {
         let name = text(reference, "name");
@@ -139,12 +148,12 @@ fn timing(cron: &Value, now: i64) -> std::result::Result<Timing, (&'static str, 
 }
 
 /// Returns the scheduled time of the Job that it started, if any.
-async fn start_if_due(cron: &mut Workload, active: &mut Vec<Value>) -> Result<Option<i64>> {
+async fn start_if_due(cron: &mut CronJob, active: &mut Vec<Value>) -> Result<Option<i64>> {
     let spec = &cron.object["spec"];
-    let previous = std::mem::replace(
-        &mut cron.memory,
-        json!([spec["schedule"], spec["timeZone"]]),
-    );
+    let previous = cron.memory.replace(Schedule {
+        line: text(spec, "schedule").to_owned(),
+        time_zone: text(spec, "timeZone").to_owned(),
+    });
     if spec["suspend"] == true || object::deleting(&cron.object) {
         return Ok(None);
     }
@@ -158,7 +167,7 @@ async fn start_if_due(cron: &mut Workload, active: &mut Vec<Value>) -> Result<Op
     // Editing the schedule doesn't start a Job by itself.
     let Some(due) = timing
         .due
-        .filter(|_| previous.is_null() || previous == cron.memory)
+        .filter(|_| previous.is_none() || previous == cron.memory)
     else {
         return Ok(None);
     };
@@ -205,7 +214,7 @@ fn job_for(cron: &Value, zone: &Zone, time: i64) -> Value {
 }
 
 /// Creates a Job, or returns the existing one of that name.
-async fn create(cron: &Workload, job: Value) -> Result<Value> {
+async fn create(cron: &CronJob, job: Value) -> Result<Value> {
     let name = object::name(&job).to_owned();
     let created = cron.create(&JOBS, job).await;
     match &created {
@@ -216,7 +225,7 @@ async fn create(cron: &Workload, job: Value) -> Result<Value> {
     created
 }
 
-async fn delete(cron: &Workload, job: &Value) -> Result<()> {
+async fn delete(cron: &CronJob, job: &Value) -> Result<()> {
     let (name, deleted) = (object::name(job), cron.delete(&JOBS, job).await);
     match &deleted {
         Ok(true) => cron.note("SuccessfulDelete", &format!("Deleted job {name}")),

@@ -6,19 +6,30 @@ use std::sync::Arc;
 use kube_api::object::{self, at, int, list, set, text};
 use kube_api::placement;
 use kube_api::resources::{CONTROLLER_REVISIONS, DAEMON_SETS, NODES, PODS};
-use kube_client::Result;
+use kube_client::{Phase, Pod, Result};
 use serde_json::{Value, json};
 
 use super::history::{History, REVISION_LABEL};
 use super::rollout::resolve;
 use super::workload::{self, Workload, count, set_counts};
-use super::{Shared, available, finished, owner, template};
+use super::{Shared, available, owner, template};
 
 const NODE_TERMS: &str =
     "spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms";
 
 /// The longest wait before a failed Pod is replaced.
 const MAX_BACKOFF_S: i64 = 15 * 60;
+
+/// Remembers the back-off of each node, by its name.
+type DaemonSet = Workload<BTreeMap<String, Option<BackOff>>>;
+
+/// The last deletion of a failed Pod from a node.
+#[derive(Clone, Copy, PartialEq)]
+struct BackOff {
+    generation: Option<i64>,
+    deleted_at: i64,
+    delay_s: i64,
+}
 
 /// Starts the controller.
 pub fn start(shared: &Arc<Shared>) {
@@ -41,7 +52,7 @@ pub fn start(shared: &Arc<Shared>) {
     });
 }
 
-async fn sync(daemon: &mut Workload) -> Result<()> {
+async fn sync(daemon: &mut DaemonSet) -> Result<()> {
     if object::deleting(&daemon.object) {
         return Ok(());
     }
@@ -73,13 +84,17 @@ async fn sync(daemon: &mut Workload) -> Result<()> {
     outcome
 }
 
-async fn execute(daemon: &mut Workload, plan: Plan<'_>, hash: &str) -> Result<()> {
+async fn execute(daemon: &mut DaemonSet, plan: Plan<'_>, hash: &str) -> Result<()> {
     for (node, pod) in plan.finished {
         let place = format!("{} on node {node}", object::key(pod));
-        if text(pod, "status.phase") == "Succeeded" {
+        if Pod(pod).is_in(Phase::Succeeded) {
             let message = format!("Found succeeded daemon pod {place}, will try to delete it");
             daemon.note("SucceededDaemonPod", &message);
-        } else if let Some(time) = back_off(&daemon.object, &mut daemon.memory[node], daemon.now) {
+        } else if let Some(time) = back_off(
+            &daemon.object,
+            daemon.memory.entry(node.to_owned()).or_default(),
+            daemon.now,
+        ) {
             daemon.wake_at(time);
             continue;
         } else {
@@ -101,17 +116,22 @@ async fn execute(daemon: &mut Workload, plan: Plan<'_>, hash: &str) -> Result<()
 
 /// Until when a node's failed Pod must stay, or `None` to delete it now. The wait doubles each time,
 /// so that a kubelet that rejects the Pod isn't flooded. `last` remembers the previous deletion.
-fn back_off(daemon: &Value, last: &mut Value, now: i64) -> Option<i64> {
-    let generation = at(daemon, "metadata.generation");
-    let previous = int(last, "time").zip(int(last, "delay_s"));
-    let previous = previous
-        .filter(|(time, _)| last["generation"] == *generation && now - time <= 2 * MAX_BACKOFF_S);
+fn back_off(daemon: &Value, last: &mut Option<BackOff>, now: i64) -> Option<i64> {
+    let generation = int(daemon, "metadata.generation");
+    let previous = last
+        .filter(|last| last.generation == generation && now - last.deleted_at <= 2 * MAX_BACKOFF_S);
     let delay_s = match previous {
-        Some((time, delay_s)) if now < time + delay_s => return Some(time + delay_s),
-        Some((_, delay_s)) => MAX_BACKOFF_S.min(2 * delay_s),
+        Some(last) if now < last.deleted_at + last.delay_s => {
+            return Some(last.deleted_at + last.delay_s);
+        }
+        Some(last) => MAX_BACKOFF_S.min(2 * last.delay_s),
         None => 1,
     };
-    *last = json!({"generation": generation, "time": now, "delay_s": delay_s});
+    *last = Some(BackOff {
+        generation,
+        deleted_at: now,
+        delay_s,
+    });
     None
 }
 
@@ -160,7 +180,7 @@ fn pod_for(daemon: &Value, node: &str, hash: &str) -> Value {
 /// The node that a daemon's Pod is meant for.
 fn node_of(pod: &Value) -> Option<&str> {
     let target = &at(pod, NODE_TERMS)[0]["matchFields"][0]["values"][0];
-    at(pod, "spec.nodeName").as_str().or(target.as_str())
+    Pod(pod).node_name().or(target.as_str())
 }
 
 /// A DaemonSet's place on one node.
@@ -189,7 +209,9 @@ fn slots<'a>(daemon: &Value, nodes: &'a [Arc<Value>], pods: &'a [Arc<Value>]) ->
         }
     }
     for pod in pods {
-        if let Some(node) = node_of(pod).filter(|_| !(finished(pod) && object::deleting(pod))) {
+        if let Some(node) =
+            node_of(pod).filter(|_| !(Pod(pod).is_finished() && object::deleting(pod)))
+        {
             let here = &mut slots.entry(node).or_default().pods;
             here.push(pod);
             here.sort_by_key(|pod| text(pod, "metadata.creationTimestamp"));
@@ -232,7 +254,7 @@ fn plan<'a>(daemon: &Value, slots: &Slots<'a>, hash: &str, now: i64) -> Plan<'a>
             let has_room = surging || old.or(new).is_none();
             let is_new = object::label(pod, REVISION_LABEL) == hash;
             let kept = if is_new { &mut new } else { &mut old };
-            if slot.tolerated && finished(pod) {
+            if slot.tolerated && Pod(pod).is_finished() {
                 plan.finished.push((node, pod));
             } else if slot.tolerated && has_room && kept.is_none() {
                 *kept = Some(pod);
@@ -278,7 +300,7 @@ fn status(daemon: &Value, slots: &Slots<'_>, hash: &str, now: i64) -> Value {
         "currentNumberScheduled": count(pods()),
         "desiredNumberScheduled": count(wanted()),
         "numberMisscheduled": count(misplaced),
-        "numberReady": count(pods().filter(|pod| object::condition_true(pod, "Ready"))),
+        "numberReady": count(pods().filter(|pod| Pod(pod).is_ready())),
         "observedGeneration": at(daemon, "metadata.generation"),
     });
     set_counts(
@@ -336,7 +358,7 @@ mod tests {
     #[test]
     fn failed_pods_are_replaced_less_and_less_often() {
         let daemon = |generation: i64| json!({"metadata": {"generation": generation}});
-        let mut last = Value::Null;
+        let mut last = None;
         let deletions = (0..3000).filter(|now| back_off(&daemon(1), &mut last, *now).is_none());
         assert_eq!(
             Vec::from_iter(deletions),
@@ -345,7 +367,7 @@ mod tests {
         assert_eq!(back_off(&daemon(1), &mut last, 3000), Some(3723));
         // A change to the DaemonSet starts over, and so does a long time without failures.
         for (generation, now) in [(2, 3000), (1, 5000)] {
-            let mut last = last.clone();
+            let mut last = last;
             assert_eq!(back_off(&daemon(generation), &mut last, now), None);
             assert_eq!(back_off(&daemon(generation), &mut last, now), Some(now + 1));
         }

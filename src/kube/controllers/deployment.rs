@@ -7,10 +7,10 @@ use std::time::Duration;
 use component::now;
 use kube_api::object::{self, annotation, at, flag, int, set, set_annotation, text};
 use kube_api::resources;
-use kube_client::{Queue, Recorder, Result, Store, work};
+use kube_client::{Pod, Queue, Recorder, Result, Store, work};
 use serde_json::{Value, json};
 
-use super::claim::claim;
+use super::adoption::claim;
 use super::rollout::{self, Old};
 use super::{Shared, owned_by, owner, template};
 
@@ -200,10 +200,7 @@ impl Controller {
         self.pods
             .in_namespace(object::namespace(set))
             .iter()
-            .any(|pod| {
-                owned_by(pod, object::uid(set))
-                    && !matches!(text(pod, "status.phase"), "Succeeded" | "Failed")
-            })
+            .any(|pod| owned_by(pod, object::uid(set)) && !Pod(pod).is_finished())
     }
 
     fn first_size(&self, deployment: &Value, sets: &[Value], recreate: bool) -> i64 {

@@ -9,7 +9,7 @@ use component::now;
 use kube_api::object::{self, at, int, map, set, text};
 use kube_api::resources;
 use kube_api::selector::LabelSelector;
-use kube_client::{Queue, Result, work};
+use kube_client::{Pod, Queue, Result, work};
 use serde_json::{Map, Value, json};
 
 use super::Shared;
@@ -82,7 +82,7 @@ async fn sync(shared: &Shared, key: &str) -> Result<bool> {
     let chosen: Vec<Arc<Value>> = pods
         .in_namespace(object::namespace(&budget))
         .into_iter()
-        .filter(|pod| selector.matches(at(pod, "metadata.labels")) && unfinished(pod))
+        .filter(|pod| selector.matches(at(pod, "metadata.labels")) && !Pod(pod).is_finished())
         .collect();
     let wanted = wanted_replicas(shared, &chosen);
     let status = status_of(&budget, &chosen, wanted, now());
@@ -100,10 +100,6 @@ async fn sync(shared: &Shared, key: &str) -> Result<bool> {
         budgets.observe(&written.await?);
     }
     Ok(awaited)
-}
-
-fn unfinished(pod: &Value) -> bool {
-    !matches!(text(pod, "status.phase"), "Succeeded" | "Failed")
 }
 
 /// How many Pods the controllers of these Pods want together.
@@ -176,7 +172,7 @@ fn status_of(budget: &Value, pods: &[Arc<Value>], wanted: i64, now: i64) -> Valu
         .filter(|pod| {
             !object::deleting(pod)
                 && !evicted.contains_key(object::name(pod))
-                && object::condition_true(pod, "Ready")
+                && Pod(pod).is_ready()
         })
         .count();
     let count = |n: usize| i64::try_from(n).unwrap_or(i64::MAX);

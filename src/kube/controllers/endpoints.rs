@@ -8,10 +8,10 @@ use std::sync::Arc;
 use kube_api::object::{self, at, int, list, set, text};
 use kube_api::resources::{ENDPOINTS, PODS, SERVICES};
 use kube_api::selector::LabelSelector;
-use kube_client::{Queue, Result, Store, work};
+use kube_client::{Pod, Queue, Result, Store, work};
 use serde_json::{Value, json};
 
-use super::{Shared, finished};
+use super::Shared;
 
 const TRIGGER_TIME: &str = "endpoints.kubernetes.io/last-change-trigger-time";
 const LEADER: &str = "control-plane.alpha.kubernetes.io/leader";
@@ -64,10 +64,7 @@ fn service_queue(shared: &Shared) -> Arc<Queue> {
                 "status.podIP",
                 "status.phase",
             ];
-            (
-                paths.map(|path| at(pod, path).clone()),
-                object::condition_true(pod, "Ready"),
-            )
+            (paths.map(|path| at(pod, path).clone()), Pod(pod).is_ready())
         };
         let Some(pod) = new.or(old).filter(|_| old.map(state) != new.map(state)) else {
             return;
@@ -98,7 +95,7 @@ fn selected_pods(shared: &Shared, service: &Value) -> Option<Vec<Arc<Value>>> {
     pods.retain(|pod| {
         selector.matches(at(pod, "metadata.labels"))
             && !text(pod, "status.podIP").is_empty()
-            && !finished(pod)
+            && !Pod(pod).is_finished()
     });
     pods.sort_by(|a, b| text(a, "status.podIP").cmp(text(b, "status.podIP")));
     Some(pods)
@@ -198,7 +195,7 @@ fn subsets(service: &Value, pods: &[Arc<Value>]) -> Vec<Value> {
     for pod in pods.iter().filter(|pod| publish || !object::deleting(pod)) {
         let mut address = describe_pod(pod, service);
         address["ip"] = at(pod, "status.podIP").clone();
-        let is_ready = publish || object::condition_true(pod, "Ready");
+        let is_ready = publish || Pod(pod).is_ready();
         let field = if is_ready {
             "addresses"
         } else {

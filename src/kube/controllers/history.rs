@@ -25,7 +25,7 @@ pub struct History {
 
 impl History {
     /// Makes the template the newest revision. After a rollback, an old one is renumbered.
-    pub async fn record(set: &Workload, hash_label: &str) -> Result<Self> {
+    pub async fn record(set: &Workload<impl Sync>, hash_label: &str) -> Result<Self> {
         let number = |revision: &Arc<Value>| int(revision, "revision").unwrap_or(0);
         let mut older = set.claim(&CONTROLLER_REVISIONS, &|_| true).await?;
         older.sort_by_key(number);
@@ -55,7 +55,7 @@ impl History {
     }
 
     /// Deletes the oldest revisions beyond `revisionHistoryLimit`, except those in use.
-    pub async fn prune(&self, set: &Workload, pods: &[Arc<Value>]) -> Result<()> {
+    pub async fn prune(&self, set: &Workload<impl Sync>, pods: &[Arc<Value>]) -> Result<()> {
         for revision in expired(&set.object, &self.older, pods) {
             set.delete(&CONTROLLER_REVISIONS, revision).await?;
         }
@@ -87,7 +87,7 @@ fn expired<'a>(set: &Value, older: &'a [Arc<Value>], pods: &[Arc<Value>]) -> Vec
 }
 
 async fn create(
-    set: &Workload,
+    set: &Workload<impl Sync>,
     mut revision: Value,
     hash_label: &str,
     collisions: &mut i64,

@@ -12,7 +12,7 @@ use kube_api::resources::{JOBS, PODS};
 use kube_client::{Queue, Result};
 use serde_json::{Value, json};
 
-use super::claim::{self, JOB_FINALIZER};
+use super::adoption::{self, JOB_FINALIZER};
 use super::workload::{self, Workload};
 use super::{Shared, owned_by, time_at};
 
@@ -21,6 +21,8 @@ mod plan;
 mod pod;
 #[cfg(test)]
 mod tests;
+
+type Job = Workload<plan::Failures>;
 
 pub fn start(shared: &Arc<Shared>) {
     workload::start(shared, "job-controller", &JOBS, &[&PODS], |job| {
@@ -64,9 +66,9 @@ fn is_managed_elsewhere(job: &Value) -> bool {
     )
 }
 
-async fn sync(job: &mut Workload) -> Result<()> {
+async fn sync(job: &mut Job) -> Result<()> {
     if outcome(&job.object).is_some() || is_managed_elsewhere(&job.object) {
-        job.memory = Value::Null;
+        job.memory.clear();
         return Ok(());
     }
     let before = job.object.clone();
@@ -91,7 +93,7 @@ async fn sync(job: &mut Workload) -> Result<()> {
     scaled
 }
 
-async fn scale(job: &Workload, plan: &plan::Plan<'_>) -> Result<()> {
+async fn scale(job: &Job, plan: &plan::Plan<'_>) -> Result<()> {
     for pod in &plan.surplus {
         // Without its finalizer, it doesn't count as a failure.
         release(&job.shared, pod).await?;
@@ -104,7 +106,7 @@ async fn scale(job: &Workload, plan: &plan::Plan<'_>) -> Result<()> {
 }
 
 /// Records an event for each condition that has changed.
-fn announce(job: &Workload, before: &Value) {
+fn announce(job: &Job, before: &Value) {
     match [before, &job.object].map(|job| condition_true(job, "Suspended")) {
         [false, true] => job.note("Suspended", "Job suspended"),
         [true, false] => job.note("Resumed", "Job resumed"),
@@ -123,7 +125,7 @@ async fn release(shared: &Shared, pod: &Value) -> Result<()> {
     finalizers.retain(|name| name != JOB_FINALIZER);
     let metadata =
         json!({"finalizers": finalizers, "resourceVersion": object::resource_version(pod)});
-    claim::patch(shared, &shared.store(&PODS), pod, metadata)
+    adoption::patch(shared, &shared.store(&PODS), pod, metadata)
         .await
         .map(drop)
 }

@@ -17,17 +17,16 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::sync::watch;
 
-mod accounts;
+mod adoption;
 mod aggregation;
 mod cidr;
-mod claim;
 mod cronjob;
 mod custom;
 mod daemonset;
 mod deployment;
 mod disruption;
 mod endpoints;
-mod garbage;
+mod garbage_collector;
 mod history;
 mod job;
 mod namespace;
@@ -37,6 +36,7 @@ mod protection;
 mod quota;
 mod replicaset;
 mod rollout;
+mod service_account;
 mod signer;
 mod statefulset;
 mod template;
@@ -84,7 +84,7 @@ const CONTROLLERS: &[(&str, &str, Start)] = &[
     (
         "garbage-collector",
         "generic-garbage-collector",
-        garbage::start,
+        garbage_collector::start,
     ),
     ("job", "job-controller", job::start),
     ("namespace", "namespace-controller", namespace::start),
@@ -115,7 +115,7 @@ const CONTROLLERS: &[(&str, &str, Start)] = &[
     (
         "serviceaccount",
         "service-account-controller",
-        accounts::start,
+        service_account::start,
     ),
     ("serviceaccount-token", "", tokens::start),
     ("statefulset", "statefulset-controller", statefulset::start),
@@ -204,7 +204,7 @@ struct Shared {
 }
 
 impl Shared {
-    /// The client of one of [`accounts::OF_CONTROLLERS`].
+    /// The client of one of [`service_account::OF_CONTROLLERS`].
     fn client_of(&self, account: &str) -> &Client {
         let found = self.accounts.iter().find(|(name, _)| *name == account);
         found.map_or(&self.manager, |(_, client)| client)
@@ -334,7 +334,7 @@ async fn manage(flags: Flags) -> Result<(), String> {
     if flags.switch("use-service-account-credentials", false) {
         let config = kube_client::Config::anonymous(Path::new(path), "kube-controller-manager");
         let anonymous = Client::new(config.map_err(|e| e.to_string())?);
-        let names = accounts::OF_CONTROLLERS.split(' ');
+        let names = service_account::OF_CONTROLLERS.split(' ');
         accounts.extend(names.map(|name| (name, anonymous.as_service_account(&client, name))));
     }
     component::health::serve(&flags, 10257).await?;
@@ -365,7 +365,7 @@ async fn manage(flags: Flags) -> Result<(), String> {
         }
     }
     shared.started.send_replace(true);
-    tokio::spawn(accounts::create_for_controllers(shared));
+    tokio::spawn(service_account::create_for_controllers(shared));
     component::terminated().await;
     Ok(())
 }
@@ -409,16 +409,6 @@ fn owner(object: &Value, resource: &Resource) -> Value {
 /// Whether the object's controller is the one of that uid.
 fn owned_by(object: &Value, uid: &str) -> bool {
     object::controller_of(object).is_some_and(|owner| text(owner, "uid") == uid)
-}
-
-/// Whether a Pod is active: neither finished nor being deleted.
-fn active(pod: &Value) -> bool {
-    !finished(pod) && !object::deleting(pod)
-}
-
-/// Whether a Pod is in a terminal phase.
-fn finished(pod: &Value) -> bool {
-    matches!(text(pod, "status.phase"), "Succeeded" | "Failed")
 }
 
 /// The timestamp at `path`, in seconds since the Unix epoch.

@@ -9,7 +9,7 @@ use component::now;
 use kube_api::object::{self, at, condition, flag, list, set, text};
 use kube_api::placement::tolerates;
 use kube_api::resources;
-use kube_client::{Queue, Recorder, Result, Store, work};
+use kube_client::{Pod, Queue, Recorder, Result, Store, work};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
@@ -20,7 +20,7 @@ const UNREACHABLE: &str = "node.kubernetes.io/unreachable";
 const UNSCHEDULABLE: &str = "node.kubernetes.io/unschedulable";
 
 /// A node's last heartbeat and when it was seen.
-struct Heard {
+struct Heartbeat {
     mark: String,
     at: Instant,
 }
@@ -31,7 +31,7 @@ struct Controller {
     nodes: Arc<Store>,
     pods: Arc<Store>,
     leases: Arc<Store>,
-    heard: Mutex<HashMap<String, Heard>>,
+    heartbeats: Mutex<HashMap<String, Heartbeat>>,
     /// By Pod UID, since when it has tolerated a taint that has no `timeAdded`.
     tolerating_since: Mutex<HashMap<String, i64>>,
     queue: Arc<Queue>,
@@ -48,7 +48,7 @@ pub fn start(shared: &Arc<Shared>) {
         nodes: shared.store(&resources::NODES),
         pods: shared.store(&resources::PODS),
         leases: shared.store(&resources::LEASES),
-        heard: Mutex::new(HashMap::new()),
+        heartbeats: Mutex::new(HashMap::new()),
         tolerating_since: Mutex::default(),
         queue: Queue::new(),
         evictions: Queue::new(),
@@ -69,7 +69,7 @@ pub fn start(shared: &Arc<Shared>) {
             let own =
                 condition(node, "Ready").is_some_and(|c| text(c, "reason") == "NodeStatusUnknown");
             if !own && old.is_none_or(|old| ready(old) != ready(node)) {
-                it.hear(object::name(node), &format!("status {}", ready(node)));
+                it.record_heartbeat(object::name(node), &format!("status {}", ready(node)));
             }
             it.queue.add(object::name(node));
             it.wake_pods(object::name(node));
@@ -77,7 +77,7 @@ pub fn start(shared: &Arc<Shared>) {
         None => {
             if let Some(node) = old {
                 it.announce(node, "RemovingNode", "Removing", "from");
-                it.heard.lock().remove(object::name(node));
+                it.heartbeats.lock().remove(object::name(node));
                 it.wake_pods(object::name(node));
             }
         }
@@ -86,7 +86,7 @@ pub fn start(shared: &Arc<Shared>) {
     controller.leases.on_change(move |_, new| {
         if let Some(lease) = new.filter(|l| object::namespace(l) == "kube-node-lease") {
             let mark = format!("lease {}", text(lease, "spec.renewTime"));
-            if it.hear(object::name(lease), &mark) {
+            if it.record_heartbeat(object::name(lease), &mark) {
                 it.queue.add(object::name(lease));
             }
         }
@@ -98,10 +98,10 @@ pub fn start(shared: &Arc<Shared>) {
         }
         let Some(pod) = new else { return };
         let moved = old.is_none_or(|old| {
-            text(old, "spec.nodeName") != text(pod, "spec.nodeName")
-                || at(old, "spec.tolerations") != at(pod, "spec.tolerations")
+            Pod(old).node_name() != Pod(pod).node_name()
+                || Pod(old).tolerations() != Pod(pod).tolerations()
         });
-        if moved && !text(pod, "spec.nodeName").is_empty() {
+        if moved && Pod(pod).node_name().is_some() {
             it.evictions.add(object::key(pod));
         }
     });
@@ -127,23 +127,23 @@ impl Controller {
     }
 
     /// Records a heartbeat. Returns true if the node had been overdue.
-    fn hear(&self, name: &str, mark: &str) -> bool {
-        let mut heard = self.heard.lock();
+    fn record_heartbeat(&self, name: &str, mark: &str) -> bool {
+        let mut heartbeats = self.heartbeats.lock();
         let now = Instant::now();
-        match heard.get_mut(name) {
+        match heartbeats.get_mut(name) {
             Some(last) if last.mark == mark => false,
             Some(last) => {
                 let late = last.at.elapsed() >= self.grace;
-                *last = Heard {
+                *last = Heartbeat {
                     mark: mark.to_string(),
                     at: now,
                 };
                 late
             }
             None => {
-                heard.insert(
+                heartbeats.insert(
                     name.to_string(),
-                    Heard {
+                    Heartbeat {
                         mark: mark.to_string(),
                         at: now,
                     },
@@ -155,7 +155,7 @@ impl Controller {
 
     fn wake_pods(&self, node: &str) {
         for pod in self.pods.all() {
-            if text(&pod, "spec.nodeName") == node {
+            if Pod(&pod).node_name() == Some(node) {
                 self.evictions.add(object::key(&pod));
             }
         }
@@ -167,11 +167,13 @@ impl Controller {
             return Ok(());
         };
         let silent = {
-            let mut heard = self.heard.lock();
-            let entry = heard.entry(name.to_string()).or_insert_with(|| Heard {
-                mark: String::new(),
-                at: Instant::now(),
-            });
+            let mut heartbeats = self.heartbeats.lock();
+            let entry = heartbeats
+                .entry(name.to_string())
+                .or_insert_with(|| Heartbeat {
+                    mark: String::new(),
+                    at: Instant::now(),
+                });
             entry.at.elapsed()
         };
         if silent >= self.grace {
@@ -302,7 +304,7 @@ impl Controller {
             format!("Node {name} status is now: NodeNotReady"),
         );
         for pod in self.pods.all() {
-            if text(&pod, "spec.nodeName") != name || !object::condition_true(&pod, "Ready") {
+            if Pod(&pod).node_name() != Some(name) || !Pod(&pod).is_ready() {
                 continue;
             }
             let mut new = (*pod).clone();

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use kube_api::object::{self, text};
 use kube_api::resources::{NODES, PODS};
-use kube_client::{Queue, Result};
+use kube_client::{Pod, Queue, Result};
 use serde_json::json;
 
-use super::{Shared, deleted_at, finished};
+use super::{Shared, deleted_at};
 
 /// How long a missing node gets to register again.
 const QUARANTINE_SECONDS: i64 = 40;
@@ -51,7 +51,7 @@ async fn sync(shared: Arc<Shared>, queue: Arc<Queue>, key: String) -> Result<()>
     }
     let path = PODS.path(object::namespace(&pod), object::name(&pod));
     let same = json!({"uid": object::uid(&pod)});
-    if !finished(&pod) && !object::list(&pod, "metadata.finalizers").is_empty() {
+    if !Pod(&pod).is_finished() && !object::list(&pod, "metadata.finalizers").is_empty() {
         let patch = json!({"metadata": same, "status": {"phase": "Failed"}});
         shared
             .client

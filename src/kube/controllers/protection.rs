@@ -6,7 +6,7 @@ use std::sync::Arc;
 use kube_api::object::{self, list, set, text};
 use kube_api::resources::{self, Resource};
 use kube_api::volumes::claim_names;
-use kube_client::{Queue, Result, work};
+use kube_client::{Pod, Queue, Result, work};
 use serde_json::{Value, json};
 
 use super::Shared;
@@ -23,7 +23,7 @@ pub fn start_claims(shared: &Arc<Shared>) {
         let replaced = old.map(object::uid) != new.map(object::uid);
         // A scheduled Pod that still exists releases no claims.
         let gone = old.filter(|_| replaced);
-        let idle = new.filter(|pod| text(pod, "spec.nodeName").is_empty());
+        let idle = new.filter(|pod| Pod(pod).node_name().is_none());
         for pod in gone.into_iter().chain(idle) {
             for claim in claim_names(pod) {
                 wake.add(format!("{}/{claim}", object::namespace(pod)));
@@ -92,8 +92,7 @@ async fn in_use(shared: &Shared, object: &Value) -> Result<bool> {
         return Ok(text(object, "status.phase") == "Bound");
     }
     let uses = |pod: &Value| {
-        !text(pod, "spec.nodeName").is_empty()
-            && claim_names(pod).any(|name| name == object::name(object))
+        Pod(pod).node_name().is_some() && claim_names(pod).any(|name| name == object::name(object))
     };
     let (pods, namespace) = (shared.store(&resources::PODS), object::namespace(object));
     if pods.in_namespace(namespace).iter().any(|pod| uses(pod)) {

@@ -10,20 +10,20 @@ use futures_util::future::join_all;
 use kube_api::object::{self, at, int, set, text};
 use kube_api::resources;
 use kube_api::selector::LabelSelector;
-use kube_client::{Error, Queue, Result, Store, work};
+use kube_client::{Error, Phase, Pod, Queue, Result, Store, work};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
-use super::claim::claim;
-use super::{Shared, active, available, owner, template};
+use super::adoption::claim;
+use super::{Shared, available, owner, template};
 
 /// Maximum number of Pods to create or delete per sync.
 const BURST: usize = 500;
 
-/// Expectations: writes that the watch hasn't confirmed yet.
+/// Deletions that the watch hasn't confirmed yet. Created Pods go straight into the cache.
 #[derive(Default)]
 struct Expected {
-    pods: HashSet<String>,
+    uids: HashSet<String>,
     since: Option<Instant>,
 }
 
@@ -64,8 +64,6 @@ pub fn start(shared: &Arc<Shared>) {
 impl Controller {
     fn pod_changed(&self, old: Option<&Value>, new: Option<&Value>) {
         let Some(pod) = new.or(old) else { return };
-        let uid = object::uid(pod).to_string();
-        let settled = new.is_none_or(object::deleting);
         let Some(owner) = object::controller_of(pod) else {
             if new.is_some() {
                 for set in self.sets.in_namespace(object::namespace(pod)) {
@@ -81,35 +79,32 @@ impl Controller {
             return;
         }
         let key = format!("{}/{}", object::namespace(pod), text(owner, "name"));
-        if let Some(expected) = self.expected.lock().get_mut(&key) {
-            expected.pods.remove(&format!("+{uid}"));
-            if settled {
-                expected.pods.remove(&format!("-{uid}"));
-            }
+        if new.is_none_or(object::deleting) {
+            self.forget_deletion(&key, object::uid(pod));
         }
         self.queue.add(key);
     }
 
-    /// Whether earlier writes have been seen, so that counting is safe.
+    /// Whether earlier deletions have been seen, so that counting is safe.
     fn satisfied(&self, key: &str) -> bool {
         let expected = self.expected.lock();
         expected.get(key).is_none_or(|e| {
-            e.pods.is_empty()
+            e.uids.is_empty()
                 || e.since
                     .is_none_or(|since| since.elapsed() > Duration::from_secs(300))
         })
     }
 
-    fn expect(&self, key: &str, sign: char, uid: &str) {
+    fn expect_deletion(&self, key: &str, uid: &str) {
         let mut expected = self.expected.lock();
         let entry = expected.entry(key.to_string()).or_default();
-        entry.pods.insert(format!("{sign}{uid}"));
+        entry.uids.insert(uid.to_owned());
         entry.since = Some(Instant::now());
     }
 
-    fn met(&self, key: &str, sign: char, uid: &str) {
+    fn forget_deletion(&self, key: &str, uid: &str) {
         if let Some(entry) = self.expected.lock().get_mut(key) {
-            entry.pods.remove(&format!("{sign}{uid}"));
+            entry.uids.remove(uid);
         }
     }
 
@@ -131,14 +126,16 @@ impl Controller {
 
     /// The set's active Pods; orphans that match are adopted.
     async fn claim(&self, set: &Value) -> Result<Vec<Arc<Value>>> {
-        claim(&self.shared, &self.sets, &self.pods, set, &active).await
+        claim(&self.shared, &self.sets, &self.pods, set, &|pod| {
+            Pod(pod).is_active()
+        })
+        .await
     }
 
     async fn manage(&self, key: &str, set: &Value, mine: &[Arc<Value>]) -> Result<()> {
         let wanted = usize::try_from(int(set, "spec.replicas").unwrap_or(1)).unwrap_or(0);
         if mine.len() < wanted {
-            self.create(key, set, (wanted - mine.len()).min(BURST))
-                .await
+            self.create(set, (wanted - mine.len()).min(BURST)).await
         } else if mine.len() > wanted {
             self.delete(key, set, mine, (mine.len() - wanted).min(BURST))
                 .await
@@ -149,11 +146,11 @@ impl Controller {
 
     /// Creates Pods in batches that double, so that a template or a quota that refuses them all
     /// costs one request.
-    async fn create(&self, key: &str, set: &Value, count: usize) -> Result<()> {
+    async fn create(&self, set: &Value, count: usize) -> Result<()> {
         let mut created = 0;
         while created < count {
             let size = (created + 1).min(count - created);
-            match self.create_batch(key, set, size).await {
+            match self.create_batch(set, size).await {
                 Err(error) if error.is_terminating() => break,
                 outcome => outcome?,
             }
@@ -162,7 +159,7 @@ impl Controller {
         Ok(())
     }
 
-    async fn create_batch(&self, key: &str, set: &Value, count: usize) -> Result<()> {
+    async fn create_batch(&self, set: &Value, count: usize) -> Result<()> {
         let events = self.shared.events.of("replicaset-controller");
         let namespace = object::namespace(set);
         let pod = template::pod(
@@ -180,10 +177,7 @@ impl Controller {
         for result in join_all(attempts).await {
             match result {
                 Ok(pod) => {
-                    // Expected unless the watch was faster.
-                    self.expect(key, '+', object::uid(&pod));
                     self.pods.observe(&pod);
-                    self.met(key, '+', object::uid(&pod));
                     events.normal(
                         set,
                         "SuccessfulCreate",
@@ -213,7 +207,7 @@ impl Controller {
         let events = self.shared.events.of("replicaset-controller");
         for pod in ranked.into_iter().take(count) {
             let (name, uid) = (object::name(pod), object::uid(pod));
-            self.expect(key, '-', uid);
+            self.expect_deletion(key, uid);
             let done = self
                 .shared
                 .client
@@ -222,7 +216,7 @@ impl Controller {
             match done {
                 Ok(()) => events.normal(set, "SuccessfulDelete", format!("Deleted pod: {name}")),
                 Err(error) => {
-                    self.met(key, '-', uid);
+                    self.forget_deletion(key, uid);
                     if !error.is_not_found() {
                         events.warning(set, "FailedDelete", format!("Error deleting: {error}"));
                         return Err(error);
@@ -247,7 +241,7 @@ impl Controller {
         let (mut labelled, mut ready, mut usable) = (0, 0, 0);
         for pod in mine {
             labelled += i64::from(labels.matches(at(pod, "metadata.labels")));
-            ready += i64::from(object::condition_true(pod, "Ready"));
+            ready += i64::from(Pod(pod).is_ready());
             match available(pod, seconds, now()) {
                 Ok(()) => usable += 1,
                 Err(Some(left)) => self
@@ -298,16 +292,16 @@ fn set_status(object: &mut Value, status: Value) {
 
 /// The deletion order: unscheduled, pending, unready, younger.
 pub fn rank(pod: &Value) -> (bool, u8, bool, i64) {
-    let phase = match text(pod, "status.phase") {
-        "Pending" => 0,
-        "Unknown" => 1,
+    let phase = match Pod(pod).phase() {
+        Some(Phase::Pending) => 0,
+        Some(Phase::Unknown) => 1,
         _ => 2,
     };
     let created = kube_api::time::parse(text(pod, "metadata.creationTimestamp")).unwrap_or(0);
     (
-        !text(pod, "spec.nodeName").is_empty(),
+        Pod(pod).node_name().is_some(),
         phase,
-        object::condition_true(pod, "Ready"),
+        Pod(pod).is_ready(),
         -created,
     )
 }

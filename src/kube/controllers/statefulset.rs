@@ -6,7 +6,7 @@ use kube_api::object::{self, text};
 use kube_api::resources::{
     CONTROLLER_REVISIONS, PERSISTENT_VOLUME_CLAIMS as CLAIMS, PODS, STATEFUL_SETS,
 };
-use kube_client::{Error, Result};
+use kube_client::{Error, Phase, Pod, Result};
 use serde_json::{Value, json};
 
 use super::Shared;
@@ -150,7 +150,7 @@ async fn create_claims(set: &Workload, pod: &Value) -> Result<()> {
 /// Restores a Pod's labels and claims, and applies the retention policy to the claims.
 async fn maintain(set: &Workload, ordinal: i64, pod: &Value) -> Result<()> {
     let stays = plan::ordinals(&set.object).contains(&ordinal);
-    let pending = text(pod, "status.phase") == "Pending";
+    let pending = Pod(pod).is_in(Phase::Pending);
     if stays && pending {
         create_claims(set, pod).await?;
     }

@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
-use super::{Shared, available, claim, owned_by};
+use super::{Shared, adoption, available, owned_by};
 
 #[cfg(test)]
 pub mod samples;
@@ -23,14 +23,14 @@ pub mod samples;
 pub const BURST: usize = 500;
 
 /// An object under reconciliation.
-pub struct Workload {
+pub struct Workload<M = ()> {
     pub shared: Arc<Shared>,
     /// The object, with `apiVersion` and `kind`.
     pub object: Value,
     /// When this sync began, in seconds since the Unix epoch.
     pub now: i64,
-    /// What the controller keeps between syncs; null at first.
-    pub memory: Value,
+    /// What the controller keeps between syncs; the default at first.
+    pub memory: M,
     events: Recorder,
     store: Arc<Store>,
     queue: Arc<Queue>,
@@ -40,17 +40,17 @@ pub struct Workload {
 
 /// Runs `sync` when an object of `kind` or one of its `children` changes. `name` is the source of
 /// events. Returns the queue, for further triggers.
-pub fn start(
+pub fn start<M: Default + PartialEq + Send + 'static>(
     shared: &Arc<Shared>,
     name: &'static str,
     kind: &Arc<Resource>,
     children: &[&Arc<Resource>],
-    sync: fn(&mut Workload) -> BoxFuture<'_, Result<()>>,
+    sync: fn(&mut Workload<M>) -> BoxFuture<'_, Result<()>>,
 ) -> Arc<Queue> {
     let (queue, store) = (Queue::new(), shared.store(kind));
     let children: Vec<_> = children.iter().map(|kind| shared.store(kind)).collect();
     watch(&queue, &store, &children);
-    let known = Mutex::new(HashMap::<String, Workload>::new());
+    let known = Mutex::new(HashMap::<String, Workload<M>>::new());
     let state = Arc::new((
         Arc::clone(shared),
         store,
@@ -81,7 +81,7 @@ pub fn start(
                 timers: JoinSet::new(),
             };
             let outcome = sync(&mut workload).await;
-            if !(workload.memory.is_null() && workload.timers.is_empty()) {
+            if workload.memory != M::default() || !workload.timers.is_empty() {
                 known.lock().insert(key, workload);
             }
             match outcome {
@@ -127,7 +127,7 @@ fn wake_owners(queue: &Queue, owners: &Store, child: &Value) {
     }
 }
 
-impl Workload {
+impl<M> Workload<M> {
     pub fn kind(&self) -> &Resource {
         &self.store.resource
     }
@@ -182,8 +182,8 @@ impl Workload {
         eligible: &(dyn Fn(&Value) -> bool + Sync),
     ) -> Result<Vec<Arc<Value>>> {
         let all = self.shared.store(kind);
-        let mine = claim::claim(&self.shared, &self.store, &all, &self.object, eligible).await?;
-        if !object::deleting(&self.object) && !claim::is_live(&self.store, &self.object) {
+        let mine = adoption::claim(&self.shared, &self.store, &all, &self.object, eligible).await?;
+        if !object::deleting(&self.object) && !adoption::is_live(&self.store, &self.object) {
             // Don't replace the children that the garbage collector has just taken.
             return Err(Error::Config("the object has just been deleted".into()));
         }

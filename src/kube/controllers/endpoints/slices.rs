@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use kube_api::object::{self, at, list, text};
 use kube_api::resources::{ENDPOINT_SLICES, NODES, PODS, SERVICES};
-use kube_client::{Queue, Result, work};
+use kube_client::{Pod, Queue, Result, work};
 use serde_json::{Value, json};
 
 use super::{
@@ -67,7 +67,7 @@ async fn sync(shared: Arc<Shared>, key: String) -> Result<()> {
 }
 
 fn endpoint(pod: &Value, service: &Value, node: &Value) -> Value {
-    let (serving, terminating) = (object::condition_true(pod, "Ready"), object::deleting(pod));
+    let (serving, terminating) = (Pod(pod).is_ready(), object::deleting(pod));
     let ready = object::flag(service, "spec.publishNotReadyAddresses") || serving && !terminating;
     let mut endpoint = describe_pod(pod, service);
     endpoint["conditions"] =

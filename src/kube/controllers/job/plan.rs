@@ -5,13 +5,14 @@ use std::sync::Arc;
 
 use kube_api::object::{self, condition_true, flag, int, list, text};
 use kube_api::time::rfc3339;
+use kube_client::Pod;
 use serde_json::{Value, json};
 
 use super::indexes::Indexes;
-use super::pod;
+use super::pod::{self, FailureAction};
 use crate::replicaset::rank;
+use crate::time_at;
 use crate::workload::{BURST, count, set_or_omit};
-use crate::{active, finished, time_at};
 
 /// The conditions that seal a Job's fate while its Pods may still be running.
 const SUCCEEDING: &str = "SuccessCriteriaMet";
@@ -32,9 +33,16 @@ pub struct Plan<'a> {
     pub wake_at: Vec<i64>,
 }
 
-/// `failures` maps the UIDs of the Pods that failed since the last success to when they did. The
-/// caller keeps it between syncs, because those Pods may be gone by then.
-pub fn plan<'a>(job: &Value, pods: &'a [Arc<Value>], failures: &mut Value, now: i64) -> Plan<'a> {
+/// When each Pod failed that did so since the last success, by its UID.
+pub type Failures = BTreeMap<String, i64>;
+
+/// The caller keeps `failures` between syncs, because those Pods may be gone by then.
+pub fn plan<'a>(
+    job: &Value,
+    pods: &'a [Arc<Value>],
+    failures: &mut Failures,
+    now: i64,
+) -> Plan<'a> {
     let mut state = State::new(job, pods, now);
     let mut plan = Plan::default();
     let retry_at = state.back_off(failures);
@@ -97,8 +105,8 @@ impl<'a> State<'a> {
             job: job.clone(),
             now,
             indexed,
-            active: those(&active),
-            terminating: those(&|pod| object::deleting(pod) && !finished(pod)),
+            active: those(&|pod| Pod(pod).is_active()),
+            terminating: those(&|pod| object::deleting(pod) && !Pod(pod).is_finished()),
             unreported: those(&|pod| {
                 pod::is_tracked(pod)
                     && !uncounted.contains(object::uid(pod))
@@ -126,7 +134,7 @@ impl<'a> State<'a> {
                 self.completed_indexes.insert(index);
             } else if let Some(limit) = limit.filter(|_| pod::has_failed(job, pod)) {
                 let [counted, _] = pod::index_failures(job, pod);
-                if counted > limit || pod::failure_action(job, pod).0 == "FailIndex" {
+                if counted > limit || pod::failure_action(job, pod) == FailureAction::FailIndex {
                     self.failed_indexes.insert(index);
                 } else if self
                     .retries
@@ -165,7 +173,7 @@ impl<'a> State<'a> {
             return (!self.indexed).then_some("succeeded");
         }
         let failed = pod::has_failed(&self.job, pod) || self.fate() == Some(FAILING);
-        (failed && pod::failure_action(&self.job, pod).0 != "Ignore").then_some("failed")
+        (failed && pod::failure_action(&self.job, pod) != FailureAction::Ignore).then_some("failed")
     }
 
     /// What a counter will be when all finished Pods are counted.
@@ -183,7 +191,7 @@ impl<'a> State<'a> {
     }
 
     /// Updates the record of failures, and returns when the next Pod may start.
-    fn back_off(&self, failures: &mut Value) -> Option<i64> {
+    fn back_off(&self, failures: &mut Failures) -> Option<i64> {
         if self.spec("backoffLimitPerIndex").is_some() {
             return None;
         }
@@ -192,12 +200,11 @@ impl<'a> State<'a> {
             if pod::has_succeeded(pod) {
                 last_success = last_success.max(Some(pod::finished_at(pod)));
             } else if pod::has_failed(&self.job, pod) {
-                failures[object::uid(pod)] = json!(pod::finished_at(pod));
+                failures.insert(object::uid(pod).to_owned(), pod::finished_at(pod));
             }
         }
-        let failures = failures.as_object_mut()?;
-        failures.retain(|_, time| time.as_i64() > last_success);
-        let last = failures.values().filter_map(Value::as_i64).max()?;
+        failures.retain(|_, time| Some(*time) > last_success);
+        let last = failures.values().max()?;
         Some(last + delay_seconds(count(failures.keys())))
     }
 
@@ -223,7 +230,7 @@ impl<'a> State<'a> {
             .iter()
             .filter(|pod| pod::has_failed(&self.job, pod))
         {
-            if let ("FailJob", message) = pod::failure_action(&self.job, pod) {
+            if let FailureAction::FailJob(message) = pod::failure_action(&self.job, pod) {
                 return Some((FAILING, "PodFailurePolicy", message));
             }
         }
@@ -388,10 +395,7 @@ impl<'a> State<'a> {
             set_or_omit(&mut status, counter, json!(total));
             set_or_omit(&mut uncounted, counter, json!(waiting));
         }
-        let ready = self
-            .active
-            .iter()
-            .filter(|pod| condition_true(pod, "Ready"));
+        let ready = self.active.iter().filter(|pod| Pod(pod).is_ready());
         status["ready"] = json!(ready.count());
         status["terminating"] = json!(self.terminating.len());
         status["uncountedTerminatedPods"] = uncounted;

@@ -2,9 +2,10 @@
 
 use kube_api::object::{self, annotation, at, int, list, set_annotation, text};
 use kube_api::resources::JOBS;
+use kube_client::{Phase, Pod};
 use serde_json::{Value, json};
 
-use crate::claim::JOB_FINALIZER;
+use crate::adoption::JOB_FINALIZER;
 use crate::{deleted_at, owner, template, time_at};
 
 const INDEX: &str = "batch.kubernetes.io/job-completion-index";
@@ -19,7 +20,7 @@ pub fn is_tracked(pod: &Value) -> bool {
 }
 
 pub fn has_succeeded(pod: &Value) -> bool {
-    text(pod, "status.phase") == "Succeeded"
+    Pod(pod).is_in(Phase::Succeeded)
 }
 
 /// Whether the Job replaces a deleted Pod only after it has stopped.
@@ -28,7 +29,7 @@ pub fn awaits_termination(job: &Value) -> bool {
 }
 
 pub fn has_failed(job: &Value, pod: &Value) -> bool {
-    text(pod, "status.phase") == "Failed"
+    Pod(pod).is_in(Phase::Failed)
         || object::deleting(pod) && !has_succeeded(pod) && !awaits_termination(job)
 }
 
@@ -44,7 +45,7 @@ pub fn index(job: &Value, pod: &Value) -> Option<i64> {
 /// How often the index of a failed Pod has failed, including this time: counted and ignored.
 pub fn index_failures(job: &Value, pod: &Value) -> [i64; 2] {
     let mut counts = [FAILURES, IGNORED_FAILURES].map(|key| number(pod, key).unwrap_or(0));
-    counts[usize::from(failure_action(job, pod).0 == "Ignore")] += 1;
+    counts[usize::from(failure_action(job, pod) == FailureAction::Ignore)] += 1;
     counts
 }
 
@@ -67,19 +68,31 @@ pub fn finished_at(pod: &Value) -> i64 {
         .unwrap_or(0)
 }
 
-/// The action of the first matching rule in `podFailurePolicy`, and why it matches. Without a
-/// match, these are `Count` and an empty text.
-pub fn failure_action<'a>(job: &'a Value, pod: &Value) -> (&'a str, String) {
+/// What a Pod's failure means for its Job.
+#[derive(PartialEq)]
+pub enum FailureAction {
+    Count,
+    Ignore,
+    FailIndex,
+    /// With the message of the Job's condition.
+    FailJob(String),
+}
+
+/// The action of the first matching rule in `podFailurePolicy`, or else `Count`.
+pub fn failure_action(job: &Value, pod: &Value) -> FailureAction {
     for (position, rule) in list(job, "spec.podFailurePolicy.rules").iter().enumerate() {
         if let Some(cause) = match_exit_code(rule, pod).or_else(|| match_condition(rule, pod)) {
-            let action = text(rule, "action");
-            return (
-                action,
-                format!("{cause} matching {action} rule at index {position}"),
-            );
+            return match text(rule, "action") {
+                "Ignore" => FailureAction::Ignore,
+                "FailIndex" => FailureAction::FailIndex,
+                "FailJob" => FailureAction::FailJob(format!(
+                    "{cause} matching FailJob rule at index {position}"
+                )),
+                _ => FailureAction::Count,
+            };
         }
     }
-    ("Count", String::new())
+    FailureAction::Count
 }
 
 fn match_exit_code(rule: &Value, pod: &Value) -> Option<String> {

@@ -1,10 +1,10 @@
 //! Timing and recovery, which the comparison with the real controller can't cover.
 
 use kube_api::object::{self, list, text};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::indexes::Indexes;
-use super::plan::{Plan, plan};
+use super::plan::{Failures, Plan, plan};
 use crate::workload::samples::{NOW, pods, with_spec, yaml};
 
 fn summary(plan: &Plan<'_>) -> String {
@@ -66,14 +66,14 @@ fn the_next_step_follows_from_the_job_and_its_pods() {
     for (spec, status, state, expected) in table {
         let (mut job, pods) = (with_spec(spec), pods(state));
         job["status"] = yaml(status);
-        let plan = plan(&job, &pods, &mut Value::Null, NOW);
+        let plan = plan(&job, &pods, &mut Failures::new(), NOW);
         assert_eq!(summary(&plan), expected, "{spec}; {status}; {state}");
     }
 }
 
 #[test]
 fn the_back_off_doubles_and_outlasts_the_pods() {
-    let (job, mut failures) = (with_spec("backoffLimit: 99"), Value::Null);
+    let (job, mut failures) = (with_spec("backoffLimit: 99"), Failures::new());
     for (earlier, delay) in [10, 20, 40, 80, 160, 320, 600, 600].into_iter().enumerate() {
         plan(
             &job,
@@ -92,7 +92,7 @@ fn the_back_off_doubles_and_outlasts_the_pods() {
 fn suspension_clears_the_start_time() {
     let mut job = with_spec("suspend: true");
     job["status"] = json!({"startTime": "1970-01-01T00:00:00Z"});
-    assert!(plan(&job, &[], &mut Value::Null, NOW).status["startTime"].is_null());
+    assert!(plan(&job, &[], &mut Failures::new(), NOW).status["startTime"].is_null());
 }
 
 #[test]

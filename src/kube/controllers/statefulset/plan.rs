@@ -5,12 +5,13 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use kube_api::object::{self, at, deleting, int, text};
+use kube_client::{Phase, Pod};
 use serde_json::{Value, json};
 
+use crate::available;
 use crate::history::REVISION_LABEL;
 use crate::rollout::resolve;
 use crate::workload::{BURST, count, set_counts};
-use crate::{active, available, finished};
 
 const PARTITION: &str = "spec.updateStrategy.rollingUpdate.partition";
 
@@ -58,7 +59,7 @@ fn is_available(set: &Value, pod: &Value, now: i64) -> bool {
 /// Unless the policy is `Parallel`, each step waits for the one before it to take effect.
 pub fn steps<'a>(set: &Value, pods: &'a [Arc<Value>], update: &str, now: i64) -> Vec<Step<'a>> {
     let ordered = text(set, "spec.podManagementPolicy") != "Parallel";
-    let is_up = |pod: &Value| active(pod) && is_available(set, pod, now);
+    let is_up = |pod: &Value| Pod(pod).is_active() && is_available(set, pod, now);
     let numbered = pods
         .iter()
         .filter_map(|pod| Some((ordinal(set, pod)?, pod.as_ref())));
@@ -69,7 +70,7 @@ pub fn steps<'a>(set: &Value, pods: &'a [Arc<Value>], update: &str, now: i64) ->
         let pod = kept.get(&ordinal).copied();
         match pod {
             None => steps.push(Step::Create(ordinal)),
-            Some(pod) if finished(pod) && !deleting(pod) => steps.push(Step::Delete(pod)),
+            Some(pod) if Pod(pod).is_finished() && !deleting(pod) => steps.push(Step::Delete(pod)),
             Some(pod) => steps.push(Step::Maintain(ordinal, pod)),
         }
         if ordered && !pod.is_some_and(is_up) {
@@ -97,7 +98,7 @@ pub fn steps<'a>(set: &Value, pods: &'a [Arc<Value>], update: &str, now: i64) ->
     let mut budget = resolve(limit, replicas(set), false).max(1) - down;
     let first = ordinals(set).start + int(set, PARTITION).unwrap_or(0);
     for (_, &pod) in kept.range(first..).rev() {
-        let outdated = active(pod) && object::label(pod, REVISION_LABEL) != update;
+        let outdated = Pod(pod).is_active() && object::label(pod, REVISION_LABEL) != update;
         if is_rolling(set) && outdated && (budget > 0 || !is_up(pod)) {
             budget -= i64::from(is_up(pod));
             steps.push(Step::Delete(pod));
@@ -115,9 +116,8 @@ pub fn status(set: &Value, pods: &[Arc<Value>], current: &str, update: &str, now
         )
     };
     let ready = || {
-        pods.iter().filter(|pod| {
-            text(pod, "status.phase") == "Running" && object::condition_true(pod, "Ready")
-        })
+        pods.iter()
+            .filter(|pod| Pod(pod).is_in(Phase::Running) && Pod(pod).is_ready())
     };
     let rolled_out = [count(pods), count(ready()), at_revision(update)] == [replicas(set); 3];
     let current = if rolled_out { update } else { current };

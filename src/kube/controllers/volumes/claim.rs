@@ -6,11 +6,10 @@ use kube_api::object::{self, at, list, text};
 use kube_api::volumes::{
     best, claim_names, default_class, is_free_for, is_reserved, mismatch, reserve, waits_for_pod,
 };
-use kube_client::Result;
+use kube_client::{Pod, Result};
 use serde_json::{Value, json};
 
 use super::{BOUND_BY_CONTROLLER, Binder};
-use crate::finished;
 
 const BIND_COMPLETED: &str = "pv.kubernetes.io/bind-completed";
 
@@ -99,8 +98,8 @@ impl Binder {
     fn explain_wait(&self, claim: &Value) {
         let mut pods = self.pods.in_namespace(object::namespace(claim));
         pods.retain(|pod| {
-            text(pod, "spec.nodeName").is_empty()
-                && !finished(pod)
+            Pod(pod).node_name().is_none()
+                && !Pod(pod).is_finished()
                 && claim_names(pod).any(|name| name == object::name(claim))
         });
         if pods.is_empty() {

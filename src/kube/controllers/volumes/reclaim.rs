@@ -3,7 +3,7 @@
 use kube_api::object::{self, at, text};
 use kube_api::quantity::Quantity;
 use kube_api::resources::PODS;
-use kube_client::Result;
+use kube_client::{Phase, Pod, Result};
 use serde_json::{Value, json};
 
 use super::Binder;
@@ -67,7 +67,7 @@ impl Binder {
             Err(error) if error.is_not_found() => client.create(&PODS, "default", pod).await?,
             found => found?,
         };
-        if !crate::finished(&pod) || object::deleting(&pod) {
+        if !Pod(&pod).is_finished() || object::deleting(&pod) {
             return Ok(());
         }
         client.delete(&PODS, "default", &name, "", "").await?;
@@ -76,7 +76,7 @@ impl Binder {
             // It was left over from an earlier claim. Its deletion triggers the next attempt.
             return Ok(());
         }
-        if text(&pod, "status.phase") == "Failed" {
+        if Pod(&pod).is_in(Phase::Failed) {
             let why = at(&pod, "status.message").as_str();
             let why = why.unwrap_or("pod failed, pod.Status.Message unknown");
             let why = format!("{RECYCLE_FAILED}: failed to recycle volume: {why}");

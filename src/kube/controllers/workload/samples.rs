@@ -52,7 +52,7 @@ fn pod((uid, text): (usize, &str)) -> Value {
         set(&mut pod, "metadata.deletionTimestamp", json!(time));
     }
     if !has("released") {
-        pod["metadata"]["finalizers"] = json!([crate::claim::JOB_FINALIZER]);
+        pod["metadata"]["finalizers"] = json!([crate::adoption::JOB_FINALIZER]);
     }
     pod
 }
