@@ -371,3 +371,75 @@ fn reverse_zones(network: &str) -> Option<Vec<String>> {
             .collect(),
     )
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tokens_follow_quotes_and_comments() {
+        for (text, expected) in [
+            ("a  b\r\n\tc", &["a", "b", "c"][..]),
+            ("a # b\nc", &["a", "c"]),
+            (r#"a "b # c" """#, &["a", "b # c", ""]),
+            (r#""a \"b\" \n""#, &[r#"a "b" \n"#]),
+            ("\u{feff}.:53 {", &[".:53", "{"]),
+        ] {
+            let found: Vec<_> = tokenize(text).into_iter().map(|token| token.text).collect();
+            assert_eq!(found, expected, "{text:?}");
+        }
+    }
+
+    /// A network that doesn't end at an octet stands for several zones, as in CoreDNS's manual.
+    #[test]
+    fn keys_name_zones_and_a_port() {
+        for (key, expected) in [
+            (".:53", Some((".", Some(53)))),
+            ("dns://Example.ORG", Some(("example.org.", None))),
+            ("10.0.0.0/8", Some(("10.in-addr.arpa.", None))),
+            ("10.1.2.0/24:54", Some(("2.1.10.in-addr.arpa.", Some(54)))),
+            (
+                "10.0.0.0/15",
+                Some(("0.10.in-addr.arpa. 1.10.in-addr.arpa.", None)),
+            ),
+            ("example.org:", None),
+            ("a..org", None),
+        ] {
+            let found = parse_key(key)
+                .ok()
+                .map(|(zones, port)| (zones.join(" "), port));
+            assert_eq!(
+                found,
+                expected.map(|(zones, port)| (zones.to_owned(), port)),
+                "{key}"
+            );
+        }
+    }
+
+    #[test]
+    fn syntax_errors_name_their_line() {
+        for (text, line, message) in [
+            (
+                ". {\n  errors\n  nonsense\n}",
+                3,
+                "Unknown directive 'nonsense'",
+            ),
+            (
+                "a.org, {\n}",
+                1,
+                "Expected another address but had '{' - check for extra comma",
+            ),
+            (
+                ". {\n  errors }",
+                2,
+                "Unexpected '}' because no matching opening brace",
+            ),
+        ] {
+            let expected = format!("Corefile:{line} - Error during parsing: {message}");
+            assert_eq!(
+                Corefile::parse("Corefile", text, true).err(),
+                Some(expected)
+            );
+        }
+    }
+}

@@ -196,3 +196,34 @@ impl Message {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// RFC 1035, section 4.1.
+    #[test]
+    fn a_query_has_the_standard_layout() {
+        let query = Message {
+            id: 0x1234,
+            ..Message::query("a.Org", record::SRV)
+        };
+        let expected = b"\x12\x34\x01\0\0\x01\0\0\0\0\0\0\x01a\x03Org\0\0\x21\0\x01";
+        assert_eq!(query.encode(512), expected);
+    }
+
+    /// The header and the question take 23 bytes, and each record 21, or 16 if compressed.
+    #[test]
+    fn a_response_is_compressed_and_then_truncated_to_fit() {
+        let record = Record::address("a.org.", 5, [10, 0, 0, 1].into());
+        for (records, size, kept) in [(23, 506, 23), (24, 407, 24), (30, 503, 30), (31, 503, 30)] {
+            let response = Message::query("a.org", record::A).answer(vec![record.clone(); records]);
+            let parsed = Message::parse(&response.encode(512)).unwrap();
+            assert_eq!((parsed.size_bytes, parsed.answers.len()), (size, kept));
+            assert_eq!(
+                parsed.flags.contains(PacketFlag::TRUNCATION),
+                kept < records
+            );
+        }
+    }
+}

@@ -100,3 +100,69 @@ pub fn servers(text: &str) -> Vec<IpAddr> {
         .filter_map(|words| words.first()?.parse().ok())
         .collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The examples of RFC 1035, section 3.5, and RFC 3596, section 2.5.
+    #[test]
+    fn addresses_and_reverse_names_convert_both_ways() {
+        for (ip, name) in [
+            ("10.2.0.52", "52.0.2.10.in-addr.arpa."),
+            (
+                "4321:0:1:2:3:4:567:89ab",
+                "b.a.9.8.7.6.5.0.4.0.0.0.3.0.0.0.2.0.0.0.1.0.0.0.0.0.0.0.1.2.3.4.ip6.arpa.",
+            ),
+        ] {
+            let ip = ip.parse().unwrap();
+            assert_eq!(reverse(ip), name);
+            assert_eq!(address(name), Some(ip));
+        }
+        for name in [
+            "2.10.in-addr.arpa.",
+            "256.0.2.10.in-addr.arpa.",
+            "1.2.ip6.arpa.",
+            "example.org.",
+        ] {
+            assert_eq!(address(name), None, "{name}");
+        }
+    }
+
+    /// RFC 1035, section 2.3.4: 63 octets in a label, and 255 in a name on the wire.
+    #[test]
+    fn labels_and_names_have_length_limits() {
+        for (name, expected) in [
+            (".".to_owned(), None),
+            ("a..b".to_owned(), Some("empty label")),
+            (".a".to_owned(), Some("empty label")),
+            ("a".repeat(63), None),
+            ("a".repeat(64), Some("label too long")),
+            ("a.".repeat(127), None),
+            ("a.".repeat(126) + "aa", Some("ran out of space")),
+        ] {
+            assert_eq!(defect(&name), expected, "{name}");
+        }
+    }
+
+    #[test]
+    fn the_longest_zone_wins_and_matches_whole_labels() {
+        let zones = ["local.", "cluster.local.", "."].map(String::from);
+        for (name, zone) in [
+            ("web.cluster.local.", "cluster.local."),
+            ("cluster.local.", "cluster.local."),
+            ("mycluster.local.", "local."),
+            ("example.org.", "."),
+        ] {
+            assert_eq!(closest(name, &zones), Some(zone), "{name}");
+        }
+        assert_eq!(closest("example.org.", &zones[..2]), None);
+    }
+
+    #[test]
+    fn comments_and_invalid_servers_in_resolv_conf_are_skipped() {
+        let text = "#nameserver 1.1.1.1\n; nameserver 2.2.2.2\nnameserver\t10.96.0.10 # DNS\nnameserver x\nnameserver ::1";
+        let found: Vec<_> = servers(text).iter().map(IpAddr::to_string).collect();
+        assert_eq!(found, ["10.96.0.10", "::1"]);
+    }
+}

@@ -3,7 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use simple_dns::rdata::{self, RData};
-use simple_dns::{Name, QTYPE};
+use simple_dns::{CharacterString, Name, QTYPE};
 
 use crate::name;
 
@@ -166,18 +166,79 @@ impl Record {
     }
 }
 
-/// Parses words and quoted strings.
+/// Parses words and quoted strings, with the escapes `\X` and `\DDD`.
 fn parse_strings(text: &str) -> Option<rdata::TXT<'static>> {
     let mut strings = rdata::TXT::new();
-    for (index, part) in text.split('"').enumerate() {
-        let is_quoted = index % 2 == 1;
-        for string in if is_quoted {
-            vec![part]
-        } else {
-            part.split_whitespace().collect()
-        } {
-            strings.add_string(string).ok()?;
+    let mut rest = text.as_bytes().trim_ascii_start();
+    while let Some(first) = rest.first() {
+        let is_quoted = *first == b'"';
+        rest = &rest[usize::from(is_quoted)..];
+        let mut string = Vec::new();
+        let is_end = |byte: u8| byte == b'"' || !is_quoted && byte.is_ascii_whitespace();
+        while rest.first().is_some_and(|byte| !is_end(*byte)) {
+            let (byte, length) = match rest {
+                [b'\\', b'0'..=b'9', b'0'..=b'9', b'0'..=b'9', ..] => {
+                    (str::from_utf8(&rest[1..4]).ok()?.parse().ok()?, 4)
+                }
+                [b'\\', byte, ..] => (*byte, 2),
+                _ => (rest[0], 1),
+            };
+            string.push(byte);
+            rest = &rest[length..];
+        }
+        if is_quoted {
+            rest = rest.strip_prefix(b"\"")?;
+        }
+        rest = rest.trim_ascii_start();
+        strings.add_char_string(CharacterString::new(&string).ok()?.into_owned());
+    }
+    Some(strings)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// RFC 1035, section 5.1, and RFC 2782 for SRV.
+    #[test]
+    fn zone_file_lines_are_parsed() {
+        #[rustfmt::skip]
+        let table = [
+            ("a.org. 60 IN A 10.0.0.1", "a.org. 60 A 10.0.0.1"),
+            ("a.org. in 60 a 10.0.0.1", "a.org. 60 A 10.0.0.1"),
+            ("a.org AAAA 2001:db8:0:0:0:0:0:1", "a.org. 3600 AAAA 2001:db8::1"),
+            ("a.org. 5 CNAME b.org.", "a.org. 5 CNAME b.org."),
+            ("a.org. 5 MX 10 mail.org.", "a.org. 5 MX 10 mail.org."),
+            ("_x._tcp.org. 5 SRV 0 1 9 b.org.", "_x._tcp.org. 5 SRV 0 1 9 b.org."),
+            ("org. 5 SOA ns.org. me.org. (1 2 3 4 5)", "org. 5 SOA ns.org. me.org. 1 2 3 4 5"),
+            (r#"a.org. 5 TXT one "two (2)" k=v"#, r#"a.org. 5 TXT "one" "two (2)" "k=v""#),
+            (r#"a.org. 5 TXT "say \"hi\"""#, r#"a.org. 5 TXT "say \"hi\"""#),
+            (r"a.org. 5 TXT a\ b \065\\", r#"a.org. 5 TXT "a b" "A\\""#),
+        ];
+        for (line, expected) in table {
+            let record = Record::parse(line).expect(line);
+            let (kind, data) = (type_name(record.kind()), record.text());
+            assert_eq!(
+                format!("{} {} {kind} {data}", record.name, record.ttl),
+                expected
+            );
         }
     }
-    Some(strings.into_owned())
+
+    #[test]
+    fn malformed_lines_are_rejected() {
+        for line in [
+            "a.org. A",
+            "a.org. A ::1",
+            "a.org. AAAA 10.0.0.1",
+            "a..org. A 10.0.0.1",
+            "a.org. -1 A 10.0.0.1",
+            "a.org. MX mail.org.",
+            "a.org. SRV 0 1 65536 b.org.",
+            "a.org. TXT \"open",
+            r"a.org. TXT \256",
+        ] {
+            assert!(Record::parse(line).is_none(), "{line}");
+        }
+    }
 }

@@ -319,3 +319,53 @@ impl Compiler<'_> {
 fn port_number(value: &Value) -> Option<u16> {
     value.as_u64()?.try_into().ok()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    /// The rules in the API reference of `NetworkPolicyPeer`.
+    #[test]
+    fn peers_select_running_pods_by_namespace_and_labels() {
+        let pods = [
+            (1, "a", "web", "Running"),
+            (2, "a", "db", "Running"),
+            (3, "b", "web", "Running"),
+            (4, "b", "db", "Running"),
+            (5, "a", "web", "Succeeded"),
+        ];
+        let pods = pods.map(|(octet, namespace, app, phase)| {
+            Arc::new(
+                json!({"metadata": {"namespace": namespace, "labels": {"app": app}},
+                "status": {"phase": phase, "podIP": format!("10.0.0.{octet}")}}),
+            )
+        });
+        let namespaces = ["a", "b"]
+            .map(|name| Arc::new(json!({"metadata": {"name": name, "labels": {"team": name}}})));
+        let compiler = Compiler {
+            direction: &DIRECTIONS[0],
+            pods: &by_address(&pods),
+            namespaces: &namespaces,
+            table: &mut Table::default(),
+        };
+        let web = json!({"matchLabels": {"app": "web"}});
+        let team = json!({"matchLabels": {"team": "b"}});
+        for (peer, expected) in [
+            (json!({"podSelector": {}}), &[1, 2][..]),
+            (json!({"podSelector": web}), &[1]),
+            (json!({"podSelector": web, "namespaceSelector": null}), &[1]),
+            (
+                json!({"podSelector": web, "namespaceSelector": {}}),
+                &[1, 3],
+            ),
+            (json!({"podSelector": web, "namespaceSelector": team}), &[3]),
+            (json!({"namespaceSelector": team}), &[3, 4]),
+            (json!({"namespaceSelector": {}}), &[1, 2, 3, 4]),
+        ] {
+            let selected = compiler.select(&peer, "a");
+            let found: Vec<_> = selected.iter().map(|address| address.octets()[3]).collect();
+            assert_eq!(found, expected, "{peer}");
+        }
+    }
+}

@@ -118,3 +118,30 @@ fn release(dir: &Path, owner: &str) -> io::Result<()> {
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The defaults are those in the reference plugin's documentation.
+    #[test]
+    fn a_range_leaves_out_the_network_and_broadcast_addresses() {
+        #[rustfmt::skip]
+        let table = [
+            (json!({"subnet": "10.1.2.0/24"}), Some("10.1.2.1-10.1.2.254 via 10.1.2.1")),
+            (json!({"subnet": "10.1.2.4/30"}), Some("10.1.2.5-10.1.2.6 via 10.1.2.5")),
+            (json!({"subnet": "10.10.0.0/16", "rangeStart": "10.10.1.20", "rangeEnd": "10.10.3.50",
+                "gateway": "10.10.0.254"}), Some("10.10.1.20-10.10.3.50 via 10.10.0.254")),
+            (json!({"subnet": "10.1.2.0/31"}), None),
+            (json!({"subnet": "10.1.2.0/24", "rangeEnd": "10.1.3.1"}), None),
+            (json!({"subnet": "10.1.2.0"}), None),
+            (json!({}), None),
+        ];
+        for (config, expected) in table {
+            let range = Range::parse(&config).ok();
+            let found =
+                range.map(|range| format!("{}-{} via {}", range.first, range.last, range.gateway));
+            assert_eq!(found.as_deref(), expected, "{config}");
+        }
+    }
+}

@@ -161,3 +161,43 @@ pub fn show_address(bytes: &[u8]) -> String {
         _ => Vec::from_iter(bytes.iter().map(|byte| format!("{byte:02x}"))).join(":"),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn prefixes_are_read_as_iproute2_reads_them() {
+        for (word, expected) in [
+            ("10.1.2.3", Some("10.1.2.3/32")),
+            ("10.1.2.3/24", Some("10.1.2.3/24")),
+            ("10/8", Some("10.0.0.0/8")),
+            ("192.168/16", Some("192.168.0.0/16")),
+            ("fe80::1", Some("fe80::1/128")),
+            ("10.0.0.0/33", None),
+            ("10.0.0.256", None),
+            ("::/129", None),
+        ] {
+            let prefix = Prefix::parse(word).ok();
+            let found =
+                prefix.map(|prefix| format!("{}/{}", show_address(&prefix.bytes), prefix.length));
+            assert_eq!(found.as_deref(), expected, "{word}");
+        }
+    }
+
+    #[test]
+    fn a_prefix_contains_the_addresses_that_share_its_leading_bits() {
+        for (word, address, expected) in [
+            ("10.96.0.0/12", [10, 111, 255, 255], true),
+            ("10.96.0.0/12", [10, 112, 0, 0], false),
+            ("10.0.0.1", [10, 0, 0, 0], false),
+            ("default", [8, 8, 8, 8], true),
+            ("a00::/8", [10, 0, 0, 0], false),
+        ] {
+            let found = Prefix::parse(word)
+                .ok()
+                .map(|prefix| prefix.contains(&address));
+            assert_eq!(found, Some(expected), "{word} {address:?}");
+        }
+    }
+}

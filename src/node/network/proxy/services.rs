@@ -177,3 +177,75 @@ fn endpoints(slices: &[&Value], port: &Value, node: &Value) -> Vec<Endpoint> {
     found.dedup_by_key(|endpoint| endpoint.address);
     found
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    /// An endpoint from the last octet of its address and words for its properties.
+    fn endpoint(words: &str) -> Value {
+        let mut words = words.split(' ');
+        let mut endpoint = json!({"addresses": [format!("10.0.0.{}", words.next().unwrap())]});
+        for word in words {
+            let (path, value) = match word.split_once('=') {
+                Some(("zone", name)) => ("hints.forZones", json!([{"name": name}])),
+                Some((_, name)) => ("hints.forNodes", json!([{"name": name}])),
+                None if word == "local" => ("nodeName", json!("here")),
+                None => (
+                    "conditions",
+                    json!({"ready": false, "serving": word == "draining", "terminating": true}),
+                ),
+            };
+            object::set(&mut endpoint, path, value);
+        }
+        endpoint
+    }
+
+    /// The rules of `CategorizeEndpoints` in `pkg/proxy/topology.go`.
+    #[test]
+    fn targets_follow_readiness_hints_and_the_traffic_policy() {
+        let node =
+            json!({"metadata": {"name": "here", "labels": {"topology.kubernetes.io/zone": "a"}}});
+        let services = [Arc::new(json!({"metadata": {"name": "web"},
+            "spec": {"clusterIP": "10.96.0.1", "ports": [{"name": "http", "port": 80}]}}))];
+        for (endpoints, cluster, local) in [
+            ("2, 1 local, 2", &[1, 2][..], &[1][..]),
+            ("1 local draining, 2", &[2], &[1]),
+            ("1 draining, 2 local stopped", &[1], &[]),
+            ("1 zone=a, 2 zone=b local", &[1], &[2]),
+            ("1 zone=a, 2", &[1, 2], &[]),
+            ("1 zone=b, 2 zone=c", &[1, 2], &[]),
+            ("1 zone=a, 2 zone=b, 3 stopped", &[1], &[]),
+            ("1 zone=a node=here, 2 zone=a node=there", &[1], &[]),
+            ("1 zone=a node=there, 2 zone=b node=there", &[1], &[]),
+        ] {
+            let slice = json!({"metadata": {"labels": {"kubernetes.io/service-name": "web"}},
+                "ports": [{"name": "other", "port": 9}, {"name": "http", "port": 8080}],
+                "endpoints": Value::from_iter(endpoints.split(", ").map(endpoint))});
+            let ports = service_ports(&services, &[Arc::new(slice)], &node);
+            let addresses = |octets: &[u8]| {
+                Vec::from_iter(
+                    octets
+                        .iter()
+                        .map(|last| SocketAddrV4::new([10, 0, 0, *last].into(), 8080)),
+                )
+            };
+            assert_eq!(
+                ports[0].cluster_targets(),
+                addresses(cluster),
+                "{endpoints}"
+            );
+            assert_eq!(ports[0].local_targets(), addresses(local), "{endpoints}");
+        }
+    }
+
+    #[test]
+    fn headless_services_are_not_routed() {
+        for (ip, expected) in [("10.96.0.1", 1), ("None", 0), ("", 0)] {
+            let service = json!({"spec": {"clusterIP": ip, "ports": [{"port": 80}]}});
+            let ports = service_ports(&[Arc::new(service)], &[], &Value::Null);
+            assert_eq!(ports.len(), expected, "{ip:?}");
+        }
+    }
+}

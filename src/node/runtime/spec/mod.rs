@@ -21,6 +21,7 @@ use crate::state::Runtime;
 const SIGNALS: &str = "ABRT ALRM BUS CHLD CHLD CONT FPE HUP ILL INT IO ABRT KILL PIPE IO PROF PWR \
     QUIT SEGV STKFLT STOP SYS TERM TRAP TSTP TTIN TTOU URG USR1 USR2 VTALRM WINCH XCPU XFSZ";
 const SIGRTMIN: i32 = 34;
+const SIGRTMAX: i32 = 64;
 
 /// The record of a new container.
 pub fn container(runtime: &Runtime, pod: &Pod, mut config: ContainerConfig) -> Result<Container> {
@@ -187,19 +188,28 @@ fn environment(
 }
 
 fn stop_signal(requested: i32, of_image: &str) -> Option<i32> {
-    let name = match requested {
-        0 if of_image.is_empty() => "TERM",
-        0 => of_image.trim_start_matches("SIG"),
-        1..35 => SIGNALS.split(' ').nth(requested as usize - 1)?,
-        35..=65 => return Some(SIGRTMIN + requested - 35),
-        _ => return None,
-    };
-    if let Some(offset) = name.strip_prefix("RTMIN+") {
-        return SIGRTMIN.checked_add(offset.parse().ok()?);
+    match requested {
+        0 if of_image.is_empty() => parse_signal("TERM"),
+        0 => parse_signal(of_image),
+        1..35 => parse_signal(SIGNALS.split(' ').nth(requested as usize - 1)?),
+        35..=65 => Some(SIGRTMIN + requested - 35),
+        _ => None,
     }
-    name.parse()
-        .ok()
-        .or_else(|| Some(format!("SIG{name}").parse::<Signal>().ok()? as i32))
+}
+
+/// A number, or a name in any case, with or without `SIG`.
+fn parse_signal(text: &str) -> Option<i32> {
+    let text = text.to_ascii_uppercase();
+    let name = text.strip_prefix("SIG").unwrap_or(&text);
+    for (prefix, base) in [("RTMIN", SIGRTMIN), ("RTMAX", SIGRTMAX)] {
+        if let Some(offset) = name.strip_prefix(prefix) {
+            let offset = if offset.is_empty() { "0" } else { offset };
+            let number = base.checked_add(offset.parse().ok()?)?;
+            return (SIGRTMIN..=SIGRTMAX).contains(&number).then_some(number);
+        }
+    }
+    let number = name.parse().ok().filter(|number| *number != 0);
+    number.or_else(|| Some(format!("SIG{name}").parse::<Signal>().ok()? as i32))
 }
 
 pub fn limits(resources: Option<&ContainerResources>) -> Limits {
@@ -210,5 +220,47 @@ pub fn limits(resources: Option<&ContainerResources>) -> Limits {
         memory_bytes: linux.memory_limit_in_bytes.max(0) as u64,
         cpu_quota_micros: linux.cpu_quota.max(0) as u64,
         cpu_period_micros: linux.cpu_period.max(0) as u64,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The numbers are those of signal(7), and the spellings those of `moby/sys/signal`.
+    #[test]
+    fn an_image_names_its_stop_signal_in_any_spelling() {
+        for (text, expected) in [
+            ("", Some(15)),
+            ("SIGQUIT", Some(3)),
+            ("WINCH", Some(28)),
+            ("sigint", Some(2)),
+            ("9", Some(9)),
+            ("SIGRTMIN", Some(34)),
+            ("SIGRTMIN+3", Some(37)),
+            ("SIGRTMAX-1", Some(63)),
+            ("RTMAX", Some(64)),
+            ("SIGRTMIN+31", None),
+            ("0", None),
+            ("SIGNOTHING", None),
+        ] {
+            assert_eq!(stop_signal(0, text), expected, "{text:?}");
+        }
+    }
+
+    #[test]
+    fn a_requested_stop_signal_overrides_the_image() {
+        for (name, value, expected) in [
+            ("SIGABRT", 1, Some(6)),
+            ("SIGCLD", 5, Some(17)),
+            ("SIGKILL", 13, Some(9)),
+            ("SIGTERM", 23, Some(15)),
+            ("SIGXFSZ", 34, Some(25)),
+            ("SIGRTMIN", 35, Some(34)),
+            ("SIGRTMAX", 65, Some(64)),
+            ("undefined", 66, None),
+        ] {
+            assert_eq!(stop_signal(value, "SIGQUIT"), expected, "{name}");
+        }
     }
 }

@@ -145,3 +145,43 @@ fn action(name: &Value, errno: &Value) -> Result<SeccompAction, String> {
         },
     )
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The masks are `CapEff` in `/proc/self/status` under containerd.
+    #[test]
+    fn capabilities_are_added_to_and_dropped_from_the_default_set() {
+        let names = |text: &str| text.split_whitespace().map(String::from).collect();
+        for (added, dropped, expected) in [
+            ("", "", 0xa804_25fb),
+            ("NET_ADMIN SYS_TIME", "", 0xaa04_35fb),
+            ("net_admin", "", 0xa804_35fb),
+            ("", "NET_RAW", 0xa804_05fb),
+            ("NET_ADMIN", "NET_ADMIN", 0xa804_25fb),
+            ("UNKNOWN", "", 0xa804_25fb),
+            ("", "ALL", 0),
+            ("ALL", "ALL", 0),
+            ("NET_BIND_SERVICE", "ALL", 0x400),
+            ("CHECKPOINT_RESTORE", "all", 1 << 40),
+            ("ALL", "CHOWN", 0x1ff_ffff_fffe),
+        ] {
+            let mut context = LinuxContainerSecurityContext::default();
+            let wanted = context.capabilities.get_or_insert_default();
+            (wanted.add_capabilities, wanted.drop_capabilities) = (names(added), names(dropped));
+            let defined = capabilities(&context) & 0x1ff_ffff_ffff;
+            assert_eq!(defined, expected, "add {added:?}, drop {dropped:?}");
+        }
+    }
+
+    /// The OCI runtime specification makes `EPERM` the default of `errnoRet`.
+    #[test]
+    fn a_seccomp_error_defaults_to_eperm() {
+        for (errno, expected) in [(Value::Null, 1), (Value::from(38), 38)] {
+            let found = action(&"SCMP_ACT_ERRNO".into(), &errno);
+            assert!(matches!(found, Ok(SeccompAction::Errno(number)) if number == expected));
+        }
+        assert!(action(&"ALLOW".into(), &Value::Null).is_err());
+    }
+}

@@ -90,3 +90,40 @@ fn id(kind: &str, text: &str) -> Result<u32, String> {
         _ => Err(format!("no {kind} found for {text:?}")),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_number_is_never_looked_up_as_a_name() {
+        let passwd =
+            "root:x:0:0::/root:/bin/sh\nshort:x\n1000:x:0:0::/trap:\nweb:x:101:101::/srv:\n";
+        let users = rows(passwd, 6);
+        for (key, home) in [
+            ("root", Some("/root")),
+            ("0", Some("/root")),
+            ("web", Some("/srv")),
+            ("101", Some("/srv")),
+            ("1000", None),
+            ("short", None),
+        ] {
+            assert_eq!(find(&users, key).map(|row| row[5]), home, "{key}");
+        }
+    }
+
+    /// runc accepts IDs from 0 to 2147483647.
+    #[test]
+    fn ids_are_limited_to_31_bits() {
+        for (text, expected) in [
+            ("0", Some(0)),
+            ("2147483647", Some(2_147_483_647)),
+            ("2147483648", None),
+            ("4294967296", None),
+            ("-1", None),
+            ("web", None),
+        ] {
+            assert_eq!(id("users", text).ok(), expected, "{text}");
+        }
+    }
+}
