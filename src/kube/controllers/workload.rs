@@ -1,5 +1,5 @@
-//! The loop and the requests that the controllers of Jobs, CronJobs, StatefulSets and DaemonSets
-//! share. Each write goes into the informer's cache at once, so that no sync repeats it.
+//! The loop and the requests that all workload controllers share. Each write goes into the
+//! informer's cache at once, so that no sync repeats it.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -227,6 +227,7 @@ impl<M> Workload<M> {
         let created = self.create(&PODS, pod).await;
         match created.as_ref().map(object::name) {
             Ok(name) => self.note("SuccessfulCreate", &format!("Created pod: {name}")),
+            Err(error) if error.is_terminating() => {}
             Err(error) => self.warn("FailedCreate", &format!("Error creating: {error}")),
         }
         created.map(drop)
