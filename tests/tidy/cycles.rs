@@ -6,14 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{crates, files, is_for_tests, none, shipped, text};
 
 /// Crates that still have such cycles. Take one off the list when it has none left.
-const EXEMPT: &[&str] = &[
-    "base/go",
-    "base/net",
-    "etcd/bolt",
-    "etcd/ctl",
-    "etcd/mvcc",
-    "kube/client",
-];
+const EXEMPT: &[&str] = &["etcd/mvcc"];
 
 /// For each pair of importer and imported module, a file with such an import.
 type Imports = BTreeMap<(String, String), String>;

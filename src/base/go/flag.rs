@@ -2,6 +2,8 @@
 //!
 //! One dash and two mean the same, and the first word that is not a flag ends the flags.
 
+use crate::flag_syntax::lookup_with_prefix;
+pub use crate::flag_syntax::split;
 use crate::pflag::{Kind, Value};
 use crate::{quote, strconv};
 
@@ -72,13 +74,6 @@ pub fn next<'a, F>(
     Ok(Some((flag, Setting { name, text, kind })))
 }
 
-/// Splits `-name` or `--name=value` into name and value; `None` if the word is an argument.
-pub fn split(word: &str) -> Option<(&str, Option<&str>)> {
-    let rest = word.strip_prefix('-').filter(|rest| !rest.is_empty())?;
-    let mut parts = rest.strip_prefix('-').unwrap_or(rest).splitn(2, '=');
-    Some((parts.next()?, parts.next()))
-}
-
 /// Parses a value. The error is `parse error` or `value out of range`.
 pub fn parse_value(kind: Kind, text: &str) -> Result<Value, String> {
     let bytes = text.as_bytes();
@@ -97,27 +92,6 @@ pub fn parse_value(kind: Kind, text: &str) -> Result<Value, String> {
 /// unknown. The flag must be one that takes a value, or be written with `=`.
 pub fn lookup<'a>(words: &[&'a str], name: &str) -> Option<&'a str> {
     lookup_with_prefix(words, "-", name)
-}
-
-pub(crate) fn lookup_with_prefix<'a>(
-    words: &[&'a str],
-    prefix: &str,
-    name: &str,
-) -> Option<&'a str> {
-    let mut found = None;
-    for (at, word) in words
-        .iter()
-        .enumerate()
-        .take_while(|(_, word)| **word != "--")
-    {
-        if let Some((given, inline)) = split(word)
-            && given == name
-            && word.starts_with(prefix)
-        {
-            found = inline.or(words.get(at + 1).copied());
-        }
-    }
-    found
 }
 
 #[cfg(test)]

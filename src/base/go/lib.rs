@@ -10,6 +10,7 @@ pub mod cobra;
 pub mod completion;
 mod duration;
 pub mod flag;
+mod flag_syntax;
 pub mod fmt;
 pub mod humanize;
 pub mod json;

@@ -88,7 +88,7 @@ impl From<hyper::Error> for Error {
 pub(crate) fn describe(error: &io::Error) -> String {
     let inner = error.get_ref().and_then(|inner| inner.downcast_ref());
     match (inner, error.kind()) {
-        (Some(error), _) => crate::tls::messages::describe(error),
+        (Some(error), _) => crate::tls_error::describe(error),
         (None, io::ErrorKind::UnexpectedEof) => "EOF".to_owned(),
         (None, io::ErrorKind::ConnectionReset) => format!("read: {}", go::errno(error)),
         (None, _) => go::errno(error),

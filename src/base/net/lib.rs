@@ -12,6 +12,7 @@ pub mod dns;
 mod error;
 pub mod http;
 pub mod tls;
+mod tls_error;
 
 use std::pin::Pin;
 

@@ -1,5 +1,11 @@
 //! An open database.
 
+pub(crate) mod check;
+mod commit;
+mod open_bucket;
+pub(crate) mod read;
+pub(crate) mod write;
+
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -7,8 +13,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::{Condvar, Mutex};
 
-use crate::check::{Finding, check_with};
-use crate::commit::Growth;
+use crate::db::check::{Finding, check_with};
+use crate::db::commit::Growth;
 use crate::disk::FileDisk;
 use crate::format::Meta;
 use crate::freelist::Freelist;

@@ -28,8 +28,6 @@
 //! ```
 #![forbid(unsafe_code)]
 
-mod check;
-mod commit;
 #[cfg(test)]
 mod crash_tests;
 mod cursor;
@@ -43,14 +41,12 @@ mod fault_disk;
 mod format;
 mod freelist;
 mod node;
-mod open_bucket;
 mod opening;
 mod options;
 mod page;
 mod pager;
 #[cfg(test)]
 mod property_tests;
-mod read;
 #[cfg(test)]
 mod referee_tests;
 mod scan;
@@ -62,11 +58,12 @@ mod surgery_tests;
 mod tests;
 #[cfg(test)]
 mod thread_tests;
-mod write;
 
-pub use check::{Finding, Passed, Problem, check, check_each};
 pub use cursor::{Cursor, Pair};
 pub use db::Db;
+pub use db::check::{Finding, Passed, Problem, check, check_each};
+pub use db::read::{Bucket, ReadTx};
+pub use db::write::{BucketMut, WriteTx};
 pub use disk::Disk;
 pub use error::{Error, Result};
 pub use format::{
@@ -75,8 +72,6 @@ pub use format::{
 };
 pub use options::Options;
 pub use page::{Damage, Page};
-pub use read::{Bucket, ReadTx};
-pub use write::{BucketMut, WriteTx};
 
 /// Longest key in bytes (bbolt `bucket.go`).
 pub const MAX_KEY_BYTES: usize = 32768;

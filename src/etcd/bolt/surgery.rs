@@ -372,7 +372,7 @@ pub fn locate_in(db: &Db, bucket: &[&[u8]], key: &[u8]) -> Result<Vec<u64>> {
     for name in bucket {
         found = found
             .bucket(name)?
-            .ok_or_else(|| crate::read::not_found(name))?;
+            .ok_or_else(|| crate::db::read::not_found(name))?;
     }
     let mut pages = Vec::new();
     let mut next = found.root_page();

@@ -26,7 +26,6 @@ mod password;
 mod print;
 mod snapshot;
 mod table;
-mod tables;
 mod urls;
 mod v2;
 
@@ -41,7 +40,7 @@ pub fn run_etcdctl(args: Vec<OsString>) -> ExitCode {
         .ok()
         .filter(|_| !etcd_line::since_3_6());
     match api.as_deref() {
-        None | Some("" | "3") => ExitCode::from(flags::run(&tables::ETCDCTL, args)),
+        None | Some("" | "3") => ExitCode::from(flags::run(&command::tables::ETCDCTL, args)),
         Some("2") => v2::run(args),
         Some(other) => {
             tell!("unsupported API version: {other}");
@@ -52,5 +51,5 @@ pub fn run_etcdctl(args: Vec<OsString>) -> ExitCode {
 
 /// Runs `etcdutl`; `args[0]` is the name it was called by.
 pub fn run_etcdutl(args: Vec<OsString>) -> ExitCode {
-    ExitCode::from(flags::run(&tables::ETCDUTL, args))
+    ExitCode::from(flags::run(&command::tables::ETCDUTL, args))
 }

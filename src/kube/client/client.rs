@@ -8,9 +8,9 @@ use net::http::{Body, Channel, Incoming, Keepalive, Pool};
 use net::{BoxFuture, ErrorKind};
 use parking_lot::Mutex;
 use serde_json::Value;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::Instant;
 
-use crate::{Config, Error, Lines, Result, error::failure};
+use crate::{Config, Error, Lines, Result, error::failure, lines::until};
 
 mod account;
 
@@ -279,18 +279,6 @@ impl Client {
                 seen.push(text);
             }
         }
-    }
-}
-
-pub(crate) async fn until<T>(
-    deadline: Option<Instant>,
-    work: impl Future<Output = T>,
-) -> Result<T> {
-    match deadline {
-        Some(deadline) => timeout_at(deadline, work)
-            .await
-            .map_err(|_| Error::TimedOut),
-        None => Ok(work.await),
     }
 }
 

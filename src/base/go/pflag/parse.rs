@@ -85,5 +85,5 @@ impl FlagSet {
 /// The last value of the flag `name` on another program's command line, whose other flags are
 /// unknown. The flag must be one that takes a value, or be written with `=`.
 pub fn lookup<'a>(words: &[&'a str], name: &str) -> Option<&'a str> {
-    crate::flag::lookup_with_prefix(words, "--", name)
+    crate::flag_syntax::lookup_with_prefix(words, "--", name)
 }

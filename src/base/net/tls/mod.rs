@@ -1,6 +1,6 @@
 //! TLS configuration and handshakes.
 
-pub(crate) mod messages;
+mod messages;
 mod names;
 mod pem;
 mod provider;

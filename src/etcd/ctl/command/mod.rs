@@ -19,6 +19,7 @@ pub mod move_leader;
 pub mod put;
 pub mod role;
 pub mod snapshot;
+pub mod tables;
 pub mod txn;
 pub mod user;
 pub mod utl;
@@ -28,12 +29,11 @@ pub mod watch;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::Instant;
 
-pub use crate::client::block_on;
 use crate::client::{self, CallOptions, Client, Config, Retry, RpcError, login};
+pub use crate::client::{block_on, prefix_end};
 use crate::exit::{Exit, Outcome, code};
 use crate::flags::{self, Invocation};
 use crate::print::{Format, Printer, Show, Style};
-use crate::tables;
 use go::strconv;
 
 /// `etcdctl help`.
@@ -201,20 +201,6 @@ pub fn failed(error: RpcError) -> Exit {
 pub fn lease_id(argument: &[u8]) -> Result<i64, Exit> {
     strconv::parse_i64(argument, 16)
         .map_err(|error| Exit::bad_args(format!("bad lease ID arg ({error}), expecting ID in Hex")))
-}
-
-/// The end of the range of all keys that begin with `prefix`.
-pub fn prefix_end(prefix: &[u8]) -> Vec<u8> {
-    let mut end = prefix.to_vec();
-    while let Some(last) = end.last_mut() {
-        if *last < 0xff {
-            *last += 1;
-            return end;
-        }
-        end.pop();
-    }
-    // Nothing but 0xff: to the end of all keys.
-    vec![0]
 }
 
 /// Key and end of range of `--prefix`; an empty key means all keys.

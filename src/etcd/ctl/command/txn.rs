@@ -179,7 +179,7 @@ fn parse_request(line: &[u8]) -> Result<pb::RequestOp, Exit> {
     }
     let unknown = || invalid(format!("invalid txn request: {shown}"));
     let (name, parsed) =
-        flags::parse_line(&crate::tables::ETCDCTL, &words).map_err(|_| unknown())?;
+        flags::parse_line(&crate::command::tables::ETCDCTL, &words).map_err(|_| unknown())?;
     let request = match name {
         "get" => Request::RequestRange(get::request(&parsed)?),
         "put" => Request::RequestPut(put::request(&parsed)?),

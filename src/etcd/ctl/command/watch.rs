@@ -222,7 +222,7 @@ fn read_lines() -> mpsc::UnboundedReceiver<Vec<u8>> {
 }
 
 fn plan_of_line(words: &[Vec<u8>], environment: &Environment) -> Result<(FlagSet, Plan), String> {
-    let (_, parsed) = flags::parse_line(&crate::tables::ETCDCTL, words)?;
+    let (_, parsed) = flags::parse_line(&crate::command::tables::ETCDCTL, words)?;
     let plan = Plan::from_arguments(&words[1..], &parsed.args, environment)?;
     if plan.keys.is_empty() {
         return Err(BAD_COUNT.into());

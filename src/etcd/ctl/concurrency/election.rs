@@ -7,8 +7,8 @@ use super::{
     CLEAN_UP, Error, Lease, created_at, first_created, get, is_delete, own_key, put_op, range_of,
     range_op, txn, wait_for_older,
 };
+use crate::client::prefix_end;
 use crate::client::{Client, RpcError, WatchEvent, Watcher};
-use crate::command::prefix_end;
 use crate::exit::Outcome;
 
 /// A named election.

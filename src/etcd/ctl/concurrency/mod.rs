@@ -12,8 +12,8 @@ use tokio::sync::watch;
 use wire::etcdserverpb as pb;
 use wire::etcdserverpb::range_request::{SortOrder, SortTarget};
 
+use crate::client::prefix_end;
 use crate::client::{self, Client, Retry, RpcError, WatchEvent, Watcher, keep_alive};
-use crate::command::prefix_end;
 
 pub use election::Election;
 pub use mutex::Mutex;

@@ -1,6 +1,6 @@
 use super::*;
+use crate::command::tables::{ETCDCTL, ETCDUTL};
 use crate::flags::find::find;
-use crate::tables::{ETCDCTL, ETCDUTL};
 
 fn words(line: &str) -> Vec<Vec<u8>> {
     line.split_whitespace()

@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use bytes::{BufMut, Bytes, BytesMut};
 
-use crate::commit::commit;
 use crate::cursor::{Cursor, Tree};
+use crate::db::commit::commit;
+use crate::db::open_bucket::{Base, OpenBucket, Run};
+use crate::db::read::{Bucket, not_found};
 use crate::db::{Inner, Writer};
 use crate::format::Meta;
 use crate::node::LeafItem;
-use crate::open_bucket::{Base, OpenBucket, Run};
-use crate::read::{Bucket, not_found};
 use crate::{Error, MAX_KEY_BYTES, MAX_VALUE_BYTES, Result};
 
 /// Keys and values of a batch share allocations of this size.

@@ -2,10 +2,10 @@
 
 use bytes::Bytes;
 
+use crate::db::open_bucket::{OpenBucket, Run};
 use crate::db::{Inner, Writer};
 use crate::format::{FLAG_BRANCH, Meta, NO_FREELIST, PageHeader};
 use crate::freelist;
-use crate::open_bucket::{OpenBucket, Run};
 use crate::spill::{Ledger, cached};
 use crate::{Error, Result};
 

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use crate::cursor::{Start, Tree};
+use crate::db::read::{Bucket, not_found};
 use crate::format::{BUCKET_FLAG, BUCKET_HEADER_BYTES, BucketHeader, ELEMENT_BYTES, HEADER_BYTES};
 use crate::node::{BranchItem, Child, Items, LeafItem, Node};
 use crate::pager::Pager;
-use crate::read::{Bucket, not_found};
 use crate::spill::{Ledger, inline_page, rebalance, spill_tree};
 use crate::{Error, Page, Result, error};
 
