@@ -66,7 +66,8 @@ const ARROWS: &[(&str, &[&str])] = &[
             "etcd/wire",
         ],
     ),
-    ("kube/api", &["base/go"]),
+    ("kube/pki", &[]),
+    ("kube/api", &["base/go", "kube/pki"]),
     ("kube/streaming", &["base/go", "base/net"]),
     ("kube/component", &["base/go", "base/net", "kube/api"]),
     (
@@ -75,7 +76,13 @@ const ARROWS: &[(&str, &[&str])] = &[
     ),
     (
         "kube/controllers",
-        &["base/go", "kube/api", "kube/client", "kube/component"],
+        &[
+            "base/go",
+            "kube/api",
+            "kube/client",
+            "kube/component",
+            "kube/pki",
+        ],
     ),
     (
         "kube/scheduler",
@@ -91,6 +98,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "kube/api",
             "kube/client",
             "kube/component",
+            "kube/pki",
             "kube/streaming",
         ],
     ),
@@ -102,6 +110,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "kube/api",
             "kube/client",
             "kube/component",
+            "kube/pki",
             "kube/streaming",
         ],
     ),
@@ -120,6 +129,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "kube/api",
             "kube/client",
             "kube/component",
+            "kube/pki",
             "kube/streaming",
             "node/cri",
             "node/depot",
@@ -185,11 +195,12 @@ const ARROWS: &[(&str, &[&str])] = &[
     (
         "lab/engine",
         &[
-            "base/go",
             "base/etcd_line",
+            "base/go",
             "etcd/bolt",
             "etcd/wal",
             "kube/api",
+            "kube/pki",
             "lab/format",
             "lab/grade",
             "node/depot",
@@ -329,6 +340,7 @@ const BANS: &[Ban] = &[
     Ban {
         crates: &[
             "kube/api",
+            "kube/pki",
             "kube/apiserver",
             "kube/client",
             "kube/controllers",
@@ -345,6 +357,7 @@ const BANS: &[Ban] = &[
             "etcd/proxy",
             "etcd/server",
             "kube/api",
+            "kube/pki",
             "kube/apiserver",
             "kube/client",
             "kube/component",
@@ -409,6 +422,7 @@ const BANS: &[Ban] = &[
             "etcd/wal",
             "etcd/wire",
             "kube/api",
+            "kube/pki",
         ],
         words: &[
             "SystemTime::now",
@@ -423,7 +437,7 @@ const BANS: &[Ban] = &[
         why: "its clock and its randomness are given to it, so that a run can be repeated",
     },
     Ban {
-        crates: &["etcd/bolt", "etcd/mvcc", "etcd/wal", "kube/api"],
+        crates: &["etcd/bolt", "etcd/mvcc", "etcd/wal", "kube/api", "kube/pki"],
         words: &[
             "tokio",
             "std::net",
@@ -439,7 +453,7 @@ const BANS: &[Ban] = &[
         why: "it knows pages and buckets, not who uses them",
     },
     Ban {
-        crates: &["kube/api"],
+        crates: &["kube/api", "kube/pki"],
         words: &["std::fs", "fs::read", "fs::write", "std::env", "env::var"],
         why: "it computes; files and the environment belong to its callers",
     },
@@ -456,6 +470,7 @@ const BANS: &[Ban] = &[
             "etcd/ctl",
             "lab/grade",
             "kube/api",
+            "kube/pki",
             "kube/kubectl",
             "node/kubelet",
             "lab/format",
@@ -488,6 +503,7 @@ const BANS: &[Ban] = &[
             "etcd/wal",
             "etcd/wire",
             "kube/api",
+            "kube/pki",
             "kube/client",
             "lab/format",
             "lab/grade",
@@ -502,6 +518,7 @@ const BANS: &[Ban] = &[
             "etcd/wal",
             "etcd/wire",
             "kube/api",
+            "kube/pki",
             "kube/client",
             "lab/format",
         ],

@@ -7,8 +7,8 @@
 
 pub mod apply;
 pub mod autoscaling;
-pub mod certificate;
 pub mod cron;
+pub mod csr;
 pub mod defaults;
 mod events;
 pub mod flags;
@@ -29,7 +29,6 @@ pub mod request;
 pub mod resources;
 pub mod schema;
 pub mod selector;
-pub mod signing;
 mod strategy;
 pub mod table;
 mod tags;

@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use base64::Engine as _;
 use component::{now, random};
-use kube_api::certificate::Validity;
 use kube_api::object::{self, int, list, set, text};
 use kube_api::resources;
-use kube_api::signing::{self, Request};
 use kube_client::{Error, Result};
+use pki::certificate::Validity;
+use pki::signing::{self, Request};
 use serde_json::{Value, json};
 
 use super::Shared;

@@ -313,7 +313,7 @@ pub(crate) fn ingress(object: &Value, now: i64) -> Vec<Value> {
 }
 
 pub(crate) fn csr(object: &Value, now: i64) -> Vec<Value> {
-    let state = crate::signing::state(object);
+    let state = crate::csr::state(object);
     let duration = int(object, "spec.expirationSeconds")
         .map_or("<none>".to_string(), crate::time::human_duration);
     vec![

@@ -1,12 +1,12 @@
 //! Validation of CertificateSigningRequests. (`pkg/apis/certificates/validation`, 1.37.)
 
 use base64::Engine as _;
+use pki::signing::Request;
 use x509_parser::pem::Pem;
 
 use super::field::Field;
 use super::{dns_label, dns_subdomain};
 use crate::object::list;
-use crate::signing::Request;
 
 /// What a certificate may be used for.
 const USAGES: [&str; 23] = [
@@ -209,7 +209,7 @@ mod tests {
     use base64::Engine as _;
     use serde_json::{Value, json};
 
-    const GOOD: &str = include_str!("../signing/two-groups.csr");
+    const GOOD: &str = include_str!("../../pki/signing/two-groups.csr");
 
     fn said(change: impl FnOnce(&mut Value)) -> Vec<String> {
         let text = base64::engine::general_purpose::STANDARD.encode(GOOD);

@@ -2,7 +2,7 @@
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use kube_api::object::{at, text};
-use kube_api::signing;
+use pki::signing;
 use serde_json::Value;
 
 use super::{Request, Verdict};

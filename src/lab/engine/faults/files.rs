@@ -1,7 +1,7 @@
 //! Computes how a fault changes a node's files. Does no IO.
 
-use kube_api::certificate::{self, Validity};
 use lab_format::fault::FaultKind;
+use pki::certificate::{self, Validity};
 
 use super::{
     damage,

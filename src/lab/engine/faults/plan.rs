@@ -1,7 +1,7 @@
 //! Which files a fault touches, and which script it runs. Does no IO.
 
-use kube_api::certificate;
 use lab_format::fault::FaultKind;
+use pki::certificate;
 
 use super::relay;
 

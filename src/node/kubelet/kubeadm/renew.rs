@@ -3,7 +3,7 @@
 
 use std::{fs, os::unix::fs::PermissionsExt, path::Path};
 
-use kube_api::certificate::{self, Validity};
+use pki::certificate::{self, Validity};
 
 use super::expiration::{CERTIFICATES, DIR, Known, decode};
 

@@ -5,7 +5,7 @@ use crate::error::{Outcome, fail};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use kube_api::object::{int, list, name, text};
-use kube_api::signing::Request;
+use pki::signing::Request;
 use serde_json::Value;
 
 pub(super) fn config_map(page: &mut Page, object: &Value) {
@@ -71,7 +71,7 @@ pub(super) fn request(page: &mut Page, object: &Value) -> Outcome {
             kube_api::time::human_duration(seconds),
         );
     }
-    page.field("Status", kube_api::signing::state(object));
+    page.field("Status", kube_api::csr::state(object));
     page.line("Subject:");
     page.field("\tCommon Name", &request.common_name);
     page.field("\tSerial Number", &request.serial_number);

@@ -9,7 +9,6 @@ mod described;
 
 use base64::Engine as _;
 use rcgen::{KeyPair, SigningKey as _};
-use serde_json::Value;
 use x509_parser::certification_request::X509CertificationRequest;
 use x509_parser::error::X509Error;
 use x509_parser::extensions::ParsedExtension;
@@ -17,7 +16,6 @@ use x509_parser::oid_registry::OID_X509_SERIALNUMBER;
 use x509_parser::prelude::{FromDer, GeneralName, X509Certificate, parse_x509_pem};
 
 use crate::certificate::Validity;
-use crate::object::{condition, text};
 
 /// The signer of users' certificates.
 pub const API_CLIENT: &str = "kubernetes.io/kube-apiserver-client";
@@ -25,27 +23,6 @@ pub const API_CLIENT: &str = "kubernetes.io/kube-apiserver-client";
 pub const KUBELET_CLIENT: &str = "kubernetes.io/kube-apiserver-client-kubelet";
 /// The signer of kubelets' serving certificates.
 pub const KUBELET_SERVING: &str = "kubernetes.io/kubelet-serving";
-
-/// A CertificateSigningRequest's condition, as shown by `get` and `describe`.
-#[must_use]
-pub fn state(object: &Value) -> String {
-    let has = |kind: &str| condition(object, kind).is_some();
-    let mut state = if has("Denied") {
-        "Denied"
-    } else if has("Approved") {
-        "Approved"
-    } else {
-        "Pending"
-    }
-    .to_owned();
-    if has("Failed") {
-        state.push_str(",Failed");
-    }
-    if !text(object, "status.certificate").is_empty() {
-        state.push_str(",Issued");
-    }
-    state
-}
 
 /// A parsed certificate request.
 #[derive(Debug, Clone)]
