@@ -28,7 +28,7 @@ fn applet(name: &OsStr) -> Option<Applet> {
         "kube-controller-manager" => controllers::run,
         "kube-proxy" => network::run_kube_proxy,
         "kube-scheduler" => scheduler::run,
-        "kubeadm" => kubelet::run_kubeadm,
+        "kubeadm" => |args| kubeadm::run(args, render_addon),
         "kubectl" => |args| kubectl::run(args, depot::manifest),
         "kubelet" => kubelet::run_kubelet,
         "kernel-features" => network::run_kernel_features,
@@ -63,6 +63,21 @@ fn applet(name: &OsStr) -> Option<Applet> {
         "render-templates" => cli::run_template_worker,
         _ => return None,
     })
+}
+
+/// Gives kubeadm the manifests that labs install.
+fn render_addon(name: &str, settings: &kubeadm::AddonSettings<'_>) -> Vec<String> {
+    let settings = depot::addons::Settings {
+        version: settings.version,
+        coredns_version: settings.coredns_version,
+        api_server: settings.api_server,
+        pod_subnet: settings.pod_subnet,
+    };
+    let manifests = depot::addons::MANIFESTS.iter();
+    let manifests = manifests.filter(|manifest| manifest.addon == name);
+    manifests
+        .map(|manifest| manifest.render(&settings))
+        .collect()
 }
 
 fn etcd(args: Vec<OsString>) -> ExitCode {

@@ -10,7 +10,6 @@ mod context;
 mod downward;
 mod events;
 mod files;
-mod kubeadm;
 mod kubelet;
 mod logs;
 mod manifest;
@@ -25,8 +24,6 @@ mod state;
 mod status;
 mod volumes;
 mod worker;
-
-pub use kubeadm::run_kubeadm;
 
 use std::{ffi::OsString, process::ExitCode, sync::Arc, time::Duration};
 

@@ -1,4 +1,5 @@
 //! The applet `kubeadm`: the commands for an existing cluster. It can't create one.
+#![forbid(unsafe_code)]
 
 mod addon;
 mod cluster;
@@ -12,6 +13,7 @@ use std::{ffi::OsString, process::ExitCode};
 
 use serde_json::{Value, json};
 
+pub use addon::{AddonSettings, RenderAddon};
 use line::Line;
 
 /// All commands of the real kubeadm.
@@ -29,13 +31,13 @@ const COMMANDS: [&str; 10] = [
 ];
 
 /// The applet `kubeadm`; `args[0]` is its name.
-pub fn run_kubeadm(args: Vec<OsString>) -> ExitCode {
+pub fn run(args: Vec<OsString>, render: RenderAddon) -> ExitCode {
     let words: Vec<String> = args
         .into_iter()
         .skip(1)
         .map(|arg| arg.to_string_lossy().into_owned())
         .collect();
-    match answer(&words) {
+    match answer(&words, render) {
         Ok(text) => {
             print!("{text}");
             ExitCode::SUCCESS
@@ -48,7 +50,7 @@ pub fn run_kubeadm(args: Vec<OsString>) -> ExitCode {
     }
 }
 
-fn answer(words: &[String]) -> Result<String, String> {
+fn answer(words: &[String], render: RenderAddon) -> Result<String, String> {
     let line = Line::parse(words);
     let plain: Vec<&str> = line.plain.iter().map(String::as_str).collect();
     let known = || line.trouble.clone().map_or(Ok(()), Err);
@@ -80,7 +82,7 @@ fn answer(words: &[String]) -> Result<String, String> {
         ["init", "phase", "addon"] => Ok(help::of(&plain)),
         ["init", "phase", "addon", name, ref rest @ ..] => {
             known().and_then(|()| nothing(rest, &format!("init phase addon {name}")))?;
-            addon::install(name, &line)
+            addon::install(name, &line, render)
         }
         [command, ..] if COMMANDS.contains(&command) => {
             let shown: Vec<&str> = plain.iter().copied().take(2).collect();
@@ -142,7 +144,7 @@ mod tests {
 
     fn run(words: &str) -> Result<String, String> {
         let words: Vec<String> = words.split_whitespace().map(str::to_owned).collect();
-        answer(&words)
+        answer(&words, |_, _| Vec::new())
     }
 
     #[test]

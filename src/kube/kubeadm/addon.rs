@@ -2,7 +2,6 @@
 
 use std::net::Ipv4Addr;
 
-use depot::addons::{MANIFESTS, Settings};
 use kube_api::{
     object::{self, text},
     resources::{CONFIG_MAPS, Registry},
@@ -15,8 +14,20 @@ use super::{cluster, images, line::Line};
 /// Each add-on's command, and its name in messages.
 const ADDONS: [(&str, &str); 2] = [("coredns", "CoreDNS"), ("kube-proxy", "kube-proxy")];
 
+/// What the add-ons' manifests need to know about their cluster.
+pub struct AddonSettings<'a> {
+    pub version: &'a str,
+    pub coredns_version: &'a str,
+    /// A URL.
+    pub api_server: &'a str,
+    pub pod_subnet: &'a str,
+}
+
+/// Returns the manifests of the add-on with this name, as YAML.
+pub type RenderAddon = fn(&str, &AddonSettings<'_>) -> Vec<String>;
+
 /// `name` is an add-on or `all`.
-pub fn install(name: &str, line: &Line) -> Result<String, String> {
+pub fn install(name: &str, line: &Line, render: RenderAddon) -> Result<String, String> {
     let is_chosen = |addon: &&(&str, &str)| name == "all" || name == addon.0;
     let chosen: Vec<_> = ADDONS.iter().filter(is_chosen).collect();
     if chosen.is_empty() {
@@ -43,7 +54,7 @@ pub fn install(name: &str, line: &Line) -> Result<String, String> {
             "networking.podSubnet: Invalid value: {pod_subnet:?}: couldn't parse subnet"
         ));
     }
-    let settings = Settings {
+    let settings = AddonSettings {
         version: &version.to_string(),
         coredns_version: component::version().release.coredns,
         api_server: &client.url(),
@@ -51,9 +62,8 @@ pub fn install(name: &str, line: &Line) -> Result<String, String> {
     };
     let mut output = String::new();
     for (addon, title) in chosen {
-        let manifests = MANIFESTS.iter().filter(|one| one.addon == *addon);
-        let documents =
-            String::from_iter(manifests.map(|one| format!("---\n{}", one.render(&settings))));
+        let manifests = render(addon, &settings).into_iter();
+        let documents = String::from_iter(manifests.map(|one| format!("---\n{one}")));
         if line.print_manifest {
             output += &documents;
             continue;
