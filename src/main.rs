@@ -40,24 +40,24 @@ fn applet(name: &OsStr) -> Option<Applet> {
         "calico-node" => network::run_calico_node,
         "tigera-operator" => network::run_tigera_operator,
         "flanneld" => network::run_flanneld,
-        "service" => sandbox::run_service,
-        "systemctl" => sandbox::run_systemctl,
-        "journalctl" => sandbox::run_journalctl,
-        "hostnamectl" => sandbox::run_hostnamectl,
-        "timedatectl" => sandbox::run_timedatectl,
-        "sudo" => sandbox::run_sudo,
+        "service" => systemd::run_service,
+        "systemctl" => systemd::run_systemctl,
+        "journalctl" => systemd::run_journalctl,
+        "hostnamectl" => node_tools::run_hostnamectl,
+        "timedatectl" => node_tools::run_timedatectl,
+        "sudo" => node_tools::run_sudo,
         "nginx-gateway" => ingress::run_gateway,
         "nginx-ingress-controller" => ingress::run_ingress,
-        "peer-link" => sandbox::run_relay,
-        "pgrep" | "pkill" => sandbox::run_pgrep,
-        "ps" => sandbox::run_ps,
-        "scp" => sandbox::run_scp,
-        "ssh" => sandbox::run_ssh,
-        "su" => sandbox::run_su,
-        "reboot" | "poweroff" | "halt" | "shutdown" => sandbox::run_power,
-        "sandbox-fabric" | "sandbox-init" | "sandbox-enter" | "sandbox-container" => {
-            sandbox::run_internal
-        }
+        "peer-link" => node_tools::run_relay,
+        "pgrep" | "pkill" => node_tools::run_pgrep,
+        "ps" => node_tools::run_ps,
+        "scp" => node_tools::run_scp,
+        "ssh" => node_tools::run_ssh,
+        "su" => node_tools::run_su,
+        "reboot" | "poweroff" | "halt" | "shutdown" => systemd::run_power,
+        "sandbox-init" => systemd::run_init,
+        "sandbox-enter" => |args| node_tools::run_server(&args).unwrap_or_else(|| sandbox(args)),
+        "sandbox-fabric" | "sandbox-container" => sandbox,
         "busybox" => applets::run,
         "grade-inside" => cli::run_grader,
         "render-templates" => cli::run_template_worker,
@@ -78,6 +78,10 @@ fn render_addon(name: &str, settings: &kubeadm::AddonSettings<'_>) -> Vec<String
     manifests
         .map(|manifest| manifest.render(&settings))
         .collect()
+}
+
+fn sandbox(args: Vec<OsString>) -> ExitCode {
+    sandbox::run_internal(args, systemd::enable_at_first_boot)
 }
 
 fn etcd(args: Vec<OsString>) -> ExitCode {

@@ -131,6 +131,8 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("node/applets", &["base/go", "base/net", "node/depot"]),
     ("node/depot", &["base/etcd_line"]),
     ("node/sandbox", &[]),
+    ("node/systemd", &["node/sandbox", "node/tools"]),
+    ("node/tools", &["node/sandbox"]),
     (
         "node/kubelet",
         &[
@@ -279,7 +281,6 @@ const MAY_BE_LONG: &[(&str, usize)] = &[
     ("src/etcd/server/server/bootstrap.rs", 900),
     ("src/kube/api/apply.rs", 800),
     ("src/kube/kubectl/client.rs", 800),
-    ("src/node/sandbox/init/mod.rs", 800),
 ];
 
 /// Where a manifest says what a crate depends on.
@@ -457,6 +458,11 @@ const BANS: &[Ban] = &[
             "async fn",
         ],
         why: "it decides and does not wait: sockets and spawning belong to its callers",
+    },
+    Ban {
+        crates: &["node/systemd", "node/tools"],
+        words: &["nix::sched", "nix::mount", "CloneFlags"],
+        why: "namespaces and mounts are the sandbox's; use `sandbox::guest`",
     },
     Ban {
         crates: &["etcd/bolt"],
@@ -741,9 +747,7 @@ fn the_engine_depends_on_nothing_of_a_command_line() {
         open.extend(names.filter(|name| used.insert(*name)));
     }
     assert!(used.contains("kubedrill-grade") && used.contains("minijinja"));
-    // The sandbox colours the output of a node's `systemctl`, so only direct use counts for that.
-    let direct = names(&manifest("src/lab/engine/Cargo.toml"), "dependencies");
-    assert!(!used.contains("clap") && !direct.contains(&"owo-colors".to_owned()));
+    assert!(!used.contains("clap") && !used.contains("owo-colors"));
 }
 
 /// The table "The crates" of the architecture page has a row for each crate, and no other.

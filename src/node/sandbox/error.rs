@@ -161,7 +161,7 @@ pub enum Preflight {
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
 /// Says what was being done when a system call failed.
-pub(crate) trait Context<T> {
+pub trait Context<T> {
     /// `what` completes the sentence “could not …”.
     fn context(self, what: impl Into<String>) -> Result<T>;
     /// Like [`Context::context`], but builds the text only on failure.

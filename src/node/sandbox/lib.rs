@@ -2,7 +2,8 @@
 //!
 //! A [`Fabric`] is a user namespace with its own network. Each of its nodes has mount, PID, UTS,
 //! IPC and network namespaces, and a root file system that shares the host's `/usr`. Inside a node,
-//! [`container::Container`] runs a process in its own mount namespace.
+//! [`container::Container`] runs a process in its own mount namespace. A node's init and tools
+//! are other crates, which use [`guest`].
 //!
 //! All code that forks or enters a namespace lives here. This crate knows nothing about Kubernetes
 //! or labs.
@@ -14,25 +15,19 @@ mod error;
 mod fabric;
 mod features;
 mod ids;
-mod init;
-mod machine;
 mod netlink;
 mod node;
 mod paths;
 mod process;
-mod procps;
-mod relay;
 mod remove;
 mod spec;
-mod ssh;
-mod su;
-mod sudo;
 mod sys;
 mod terminal_filter;
 mod userns;
 mod window;
 
 pub mod container;
+pub mod guest;
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -46,17 +41,16 @@ pub use fabric::{
 };
 pub use features::{check_kernel_features, print_missing_features};
 pub use netlink::{add_host_address, delete_route, remove_host_address, replace_route};
+pub use node::EnableUnit;
 pub use spec::{Account, Directory, Exec, FabricSpec, File, HostBind, NodeSpec, Subnet};
 pub use terminal_filter::TerminalFilter;
 pub use window::{columns, window_size};
 
 /// Runs the internal command `args[0]`, with which kubedrill re-executes itself: `sandbox-fabric`,
-/// `sandbox-init`, `sandbox-enter` or `sandbox-container`. Must be called before any thread is
-/// spawned.
-pub fn run_internal(args: Vec<OsString>) -> ExitCode {
+/// `sandbox-enter` or `sandbox-container`. Must be called before any thread is spawned.
+pub fn run_internal(args: Vec<OsString>, enable_unit: EnableUnit) -> ExitCode {
     match args.first().and_then(|word| word.to_str()) {
-        Some("sandbox-fabric") => fabric::run_supervisor(),
-        Some("sandbox-init") => init::run(&args),
+        Some("sandbox-fabric") => fabric::run_supervisor(enable_unit),
         Some("sandbox-enter") => run_enter(&args),
         Some("sandbox-container") => container::run_shim(&args),
         _ => {
@@ -75,8 +69,6 @@ fn run_enter(args: &[OsString]) -> ExitCode {
         }
         Some("network") => enter::enter_network(&args[2..]),
         Some("exec") => enter::exec_request(&args[2..]),
-        Some("sshd") => ssh::serve(),
-        Some("sudo") => sudo::broker::serve(),
         _ => {
             eprintln!("sandbox-enter is an internal command of kubedrill");
             return ExitCode::FAILURE;
@@ -89,69 +81,4 @@ fn run_enter(args: &[OsString]) -> ExitCode {
             ExitCode::from(125)
         }
     }
-}
-
-/// The applet `systemctl`.
-pub fn run_systemctl(args: Vec<OsString>) -> ExitCode {
-    init::run_systemctl(&args)
-}
-
-/// The applet `journalctl`.
-pub fn run_journalctl(args: Vec<OsString>) -> ExitCode {
-    init::run_journalctl(&args)
-}
-
-/// The applet `hostnamectl`.
-pub fn run_hostnamectl(args: Vec<OsString>) -> ExitCode {
-    machine::run_hostnamectl(&args)
-}
-
-/// The applet `timedatectl`.
-pub fn run_timedatectl(args: Vec<OsString>) -> ExitCode {
-    machine::run_timedatectl(&args)
-}
-
-/// The applet `sudo`.
-pub fn run_sudo(args: Vec<OsString>) -> ExitCode {
-    sudo::run(&args)
-}
-
-/// The applet `su`.
-pub fn run_su(args: Vec<OsString>) -> ExitCode {
-    su::run(&args)
-}
-
-/// The applet `ssh`: `ssh NODE [command…]` without a password.
-pub fn run_ssh(args: Vec<OsString>) -> ExitCode {
-    ssh::run(&args)
-}
-
-/// The applet `scp`: copies files between nodes without a password.
-pub fn run_scp(args: Vec<OsString>) -> ExitCode {
-    ssh::run_copy(&args)
-}
-
-/// The applet `peer-link`: a TCP relay that simulates a slow or cut line between two sites.
-pub fn run_relay(args: Vec<OsString>) -> ExitCode {
-    relay::run(&args)
-}
-
-/// The applet `ps`, for hosts without procps.
-pub fn run_ps(args: Vec<OsString>) -> ExitCode {
-    procps::run_ps(&args)
-}
-
-/// The applets `pgrep` and `pkill`, for hosts without procps.
-pub fn run_pgrep(args: Vec<OsString>) -> ExitCode {
-    procps::run_pgrep(&args)
-}
-
-/// The applet `service`.
-pub fn run_service(args: Vec<OsString>) -> ExitCode {
-    init::run_service(&args)
-}
-
-/// The applets `reboot`, `poweroff`, `halt` and `shutdown`.
-pub fn run_power(args: Vec<OsString>) -> ExitCode {
-    init::run_power(&args)
 }

@@ -3,8 +3,11 @@
 /// The directory of kubedrill and the replacement binaries on a node.
 pub(crate) const LIBRARY: &str = "/usr/local/lib/kubedrill";
 
-/// The program within [`LIBRARY`].
-pub(crate) const PROGRAM: &str = "/usr/local/lib/kubedrill/kubedrill";
+/// The program within `LIBRARY`.
+pub const PROGRAM: &str = "/usr/local/lib/kubedrill/kubedrill";
 
 /// Exists from the moment at which the node begins to shut down.
-pub(crate) const SHUTDOWN_MARKER: &str = "/run/kubedrill/shutdown";
+pub const SHUTDOWN_MARKER: &str = "/run/kubedrill/shutdown";
+
+/// The lab's secret, which only root can read. Without it, any user or Pod could log in as root.
+pub const SSH_KEY: &str = "/run/kubedrill/ssh.key";

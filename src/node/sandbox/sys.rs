@@ -218,14 +218,14 @@ pub(crate) fn inherited(fd: RawFd) -> io::Result<OwnedFd> {
 }
 
 /// A file in `/proc/PID`; `None` if the process is gone. Its name in there need not be UTF-8.
-pub(crate) fn read_proc(pid: impl std::fmt::Display, file: &str) -> Option<String> {
+pub fn read_proc(pid: impl std::fmt::Display, file: &str) -> Option<String> {
     let bytes = std::fs::read(format!("/proc/{pid}/{file}")).ok()?;
     Some(String::from_utf8_lossy(&bytes).into_owned())
 }
 
 /// A process's start time in clock ticks since boot, which with the PID identifies it uniquely.
 /// `None` if it doesn't exist or is a zombie.
-pub(crate) fn start_time(pid: i32) -> Option<u64> {
+pub fn start_time(pid: i32) -> Option<u64> {
     let stat = read_proc(pid, "stat")?;
     // The name may contain spaces and parentheses, so look for the last `)`.
     let rest = &stat[stat.rfind(')')? + 2..];
@@ -238,7 +238,7 @@ pub(crate) fn start_time(pid: i32) -> Option<u64> {
 }
 
 /// Sets these signals to be ignored.
-pub(crate) fn ignore_signals(signals: &[nix::sys::signal::Signal]) {
+pub fn ignore_signals(signals: &[nix::sys::signal::Signal]) {
     use nix::sys::signal::{SigHandler, signal};
     for &which in signals {
         // SAFETY: ignoring a signal installs no handler of ours.
@@ -248,7 +248,7 @@ pub(crate) fn ignore_signals(signals: &[nix::sys::signal::Signal]) {
 
 /// Gives every signal its default action and unblocks it, as a program that is
 /// about to be executed expects.
-pub(crate) fn reset_signals() {
+pub fn reset_signals() {
     use nix::sys::signal::{SigHandler, SigSet, Signal, signal};
     for which in Signal::iterator() {
         // SAFETY: the default action installs no handler of ours. The call fails harmlessly for
@@ -259,7 +259,7 @@ pub(crate) fn reset_signals() {
 }
 
 /// Sends a zero byte with up to three descriptors.
-pub(crate) fn send_fds(socket: &UnixStream, fds: &[BorrowedFd<'_>]) -> io::Result<()> {
+pub fn send_fds(socket: &UnixStream, fds: &[BorrowedFd<'_>]) -> io::Result<()> {
     let fds: Vec<RawFd> = fds.iter().map(AsRawFd::as_raw_fd).collect();
     let (data, rights) = ([io::IoSlice::new(&[0])], [ControlMessage::ScmRights(&fds)]);
     sendmsg::<()>(
@@ -273,7 +273,7 @@ pub(crate) fn send_fds(socket: &UnixStream, fds: &[BorrowedFd<'_>]) -> io::Resul
 }
 
 /// Receives what [`send_fds`] sent. Anything else on the socket is the text of an error.
-pub(crate) fn receive_fds(socket: &UnixStream) -> io::Result<Vec<OwnedFd>> {
+pub fn receive_fds(socket: &UnixStream) -> io::Result<Vec<OwnedFd>> {
     let mut first = [0];
     let mut data = [io::IoSliceMut::new(&mut first)];
     let mut space = nix::cmsg_space!([RawFd; 3]);

@@ -24,12 +24,12 @@ use crate::sys;
 use crate::terminal_filter::TerminalFilter;
 use crate::userns::become_root;
 
-pub(crate) use relay::{RawMode, Terminal, resize, wait_status, window_size};
-pub(crate) use user::User;
+pub use relay::{RawMode, wait_status, window_size};
+pub(crate) use relay::{Terminal, resize};
+pub use user::User;
 
 /// The default PATH on nodes and in containers.
-pub(crate) const DEFAULT_PATH: &str =
-    "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+pub const DEFAULT_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 /// Where to run a command.
 #[derive(Debug, Serialize, Deserialize)]
@@ -205,17 +205,17 @@ fn flag_of(kind: &str) -> CloneFlags {
 }
 
 /// A fully resolved command, ready to execute.
-pub(crate) struct Plan {
-    pub(crate) argv: Vec<String>,
-    pub(crate) env: Vec<(String, String)>,
-    pub(crate) cwd: PathBuf,
+pub struct Plan {
+    pub argv: Vec<String>,
+    pub env: Vec<(String, String)>,
+    pub cwd: PathBuf,
     /// Whether to fall back to `/` if `cwd` can't be entered.
-    pub(crate) cwd_or_root: bool,
-    pub(crate) user: User,
+    pub cwd_or_root: bool,
+    pub user: User,
     /// Whether the process is killed when its parent dies.
-    pub(crate) tied: bool,
+    pub tied: bool,
     /// The program to execute, if it differs from `argv[0]`.
-    pub(crate) program: Option<String>,
+    pub program: Option<String>,
 }
 
 fn plan(request: &Request) -> Result<Plan> {
@@ -257,7 +257,7 @@ fn plan(request: &Request) -> Result<Plan> {
 
 /// Switches user and executes the program. Returns only on failure, with an exit status and a
 /// message.
-pub(crate) fn execute(plan: &Plan) -> (u8, String) {
+pub fn execute(plan: &Plan) -> (u8, String) {
     if let Err(error) = change_directory(plan) {
         return (126, error);
     }
@@ -274,7 +274,7 @@ pub(crate) fn execute(plan: &Plan) -> (u8, String) {
 }
 
 /// Runs the program on a new pseudo-terminal, which it connects to the standard streams.
-pub(crate) fn run_on_terminal(plan: &Plan) -> Result<u8> {
+pub fn run_on_terminal(plan: &Plan) -> Result<u8> {
     relay::run(plan, true, None, None, None)
 }
 
@@ -296,7 +296,7 @@ fn change_directory(plan: &Plan) -> std::result::Result<(), String> {
 }
 
 /// Like [`execute`], without switching user.
-pub(crate) fn execute_as_is(plan: &Plan) -> (u8, String) {
+pub fn execute_as_is(plan: &Plan) -> (u8, String) {
     if let Err(error) = change_directory(plan) {
         return (126, error);
     }

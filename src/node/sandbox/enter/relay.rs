@@ -157,16 +157,16 @@ pub(crate) fn resize(master: BorrowedFd<'_>, columns: u16, rows: u16) {
 }
 
 /// The columns and rows of standard input; `None` unless it is a terminal with a size.
-pub(crate) fn window_size() -> Option<(u16, u16)> {
+pub fn window_size() -> Option<(u16, u16)> {
     crate::window::size(std::io::stdin())
 }
 
 /// Keeps the caller's terminal in raw mode until dropped.
-pub(crate) struct RawMode(Termios);
+pub struct RawMode(Termios);
 
 impl RawMode {
     /// Puts standard input in raw mode; `None` if it isn't a terminal.
-    pub(crate) fn enter() -> Option<RawMode> {
+    pub fn enter() -> Option<RawMode> {
         let before = tcgetattr(io::stdin()).ok()?;
         let mut raw = before.clone();
         cfmakeraw(&mut raw);
@@ -182,7 +182,7 @@ impl Drop for RawMode {
 }
 
 /// The exit status as a shell reports it (128+N for signal N); `None` if still running.
-pub(crate) fn wait_status(status: WaitStatus) -> Option<u8> {
+pub fn wait_status(status: WaitStatus) -> Option<u8> {
     match status {
         WaitStatus::Exited(_, status) => Some(status as u8),
         WaitStatus::Signaled(_, signal, _) => Some(128 + signal as i32 as u8),

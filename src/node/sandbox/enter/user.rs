@@ -11,20 +11,20 @@ use crate::error::{Context as _, Error, Result};
 
 /// A user to run a command as.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct User {
-    pub(crate) name: String,
-    pub(crate) uid: u32,
-    pub(crate) gid: u32,
-    pub(crate) home: PathBuf,
-    pub(crate) shell: String,
-    pub(crate) groups: Vec<u32>,
+pub struct User {
+    pub name: String,
+    pub uid: u32,
+    pub gid: u32,
+    pub home: PathBuf,
+    pub shell: String,
+    pub groups: Vec<u32>,
     /// In a container, replaces `groups` and restricts what the user may do.
-    pub(crate) confinement: Option<Confinement>,
+    pub confinement: Option<Confinement>,
 }
 
 impl User {
     /// Finds a user by name or number (`1000` or `1000:1000`).
-    pub(crate) fn find(name: &str) -> Result<User> {
+    pub fn find(name: &str) -> Result<User> {
         let passwd = fs::read_to_string("/etc/passwd").unwrap_or_default();
         let group = fs::read_to_string("/etc/group").unwrap_or_default();
         look_up(name, &passwd, &group).ok_or_else(|| {
@@ -44,7 +44,7 @@ impl User {
     }
 
     /// The environment of a login shell.
-    pub(crate) fn login_environment(&self) -> Vec<(String, String)> {
+    pub fn login_environment(&self) -> Vec<(String, String)> {
         [
             ("PATH", DEFAULT_PATH),
             ("HOME", &self.home.to_string_lossy()),
@@ -58,7 +58,7 @@ impl User {
     }
 
     /// Switches this process to the user.
-    pub(crate) fn become_it(&self) -> Result<()> {
+    pub fn become_it(&self) -> Result<()> {
         if let Some(confinement) = &self.confinement {
             return confinement.apply(self.uid, self.gid);
         }

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 /// From the supervisor.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) enum Order {
+pub(super) enum Command {
     /// The user map is written.
     Go,
     /// Boot a node, shutting it down first if it is running.
@@ -23,7 +23,7 @@ pub(super) enum Order {
     Settle,
 }
 
-/// From inside.
+/// From the fabric's PID 1.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum Event {
     /// The first process waits for its user map.

@@ -1,11 +1,11 @@
 //! [`Fabric`], the host's handle to a set of nodes and their network.
 
 mod boot;
-mod inside;
 mod link;
-mod look;
 mod name_server;
 mod network;
+mod open_files;
+mod pid1;
 mod preflight;
 mod processes;
 mod state;
@@ -30,8 +30,8 @@ use crate::spec::{Exec, FabricSpec, File};
 use crate::{cgroup, sys};
 
 pub use boot::Boot;
-pub use look::Holder;
 pub use network::NetworkView;
+pub use open_files::Holder;
 pub(crate) use preflight::{mount_trial_file_systems, trial};
 pub use processes::NodeProcess;
 use state::{NodeEntry, State};

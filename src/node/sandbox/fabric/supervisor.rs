@@ -20,10 +20,11 @@ use nix::sys::wait::waitpid;
 use nix::unistd::Pid;
 use serde::{Deserialize, Serialize};
 
-use super::link::{Event, Link, Order};
+use super::link::{Command, Event, Link};
 use super::state::{self, NodeEntry, State};
 use crate::error::{Context as _, Error, Result};
 use crate::ids::IdMap;
+use crate::node::EnableUnit;
 use crate::process::Process;
 use crate::spec::FabricSpec;
 use crate::{cgroup, sys};
@@ -61,7 +62,7 @@ struct Supervisor {
 }
 
 /// The applet `sandbox-fabric`.
-pub(crate) fn run() -> ExitCode {
+pub(crate) fn run(enable_unit: EnableUnit) -> ExitCode {
     let Ok(lifeline) = sys::inherited(0).map(UnixStream::from) else {
         eprintln!("sandbox-fabric is an internal command of kubedrill");
         return ExitCode::FAILURE;
@@ -74,7 +75,7 @@ pub(crate) fn run() -> ExitCode {
         Signal::SIGQUIT,
         Signal::SIGPIPE,
     ]);
-    match start(&lifeline) {
+    match start(&lifeline, enable_unit) {
         Ok((mut supervisor, lock)) => {
             let outcome = supervisor.serve();
             supervisor.end();
@@ -98,7 +99,7 @@ fn answer(mut stream: &UnixStream, answer: &Answer) -> io::Result<()> {
     stream.write_all(&line)
 }
 
-fn start(lifeline: &UnixStream) -> Result<(Supervisor, Flock<fs::File>)> {
+fn start(lifeline: &UnixStream, enable_unit: EnableUnit) -> Result<(Supervisor, Flock<fs::File>)> {
     let mut line = String::new();
     BufReader::new(lifeline)
         .read_line(&mut line)
@@ -115,7 +116,7 @@ fn start(lifeline: &UnixStream) -> Result<(Supervisor, Flock<fs::File>)> {
     let directory = fs::File::open(&spec.session_dir).context("open the session's directory")?;
     let listener = UnixListener::bind(state::short_path(&directory, "fabric.sock"))
         .context("create the fabric's socket")?;
-    let started = launch(&spec, &ids);
+    let started = launch(&spec, &ids, enable_unit);
     let (child, inside, link) = match started {
         Ok(parts) => parts,
         Err(error) => {
@@ -154,7 +155,7 @@ fn start(lifeline: &UnixStream) -> Result<(Supervisor, Flock<fs::File>)> {
 }
 
 /// Forks the fabric's PID 1 and writes its user map.
-fn launch(spec: &FabricSpec, ids: &IdMap) -> Result<(Pid, Process, Link)> {
+fn launch(spec: &FabricSpec, ids: &IdMap, enable_unit: EnableUnit) -> Result<(Pid, Process, Link)> {
     let scope = cgroup::enter_scope();
     let (ours, theirs) = Link::pair().context("create a connection")?;
     let namespaces = CloneFlags::CLONE_NEWUSER
@@ -172,7 +173,7 @@ fn launch(spec: &FabricSpec, ids: &IdMap) -> Result<(Pid, Process, Link)> {
         if let Ok(null) = fs::File::open("/dev/null") {
             let _ = nix::unistd::dup2_stdin(&null);
         }
-        super::inside::run(spec, ids, scope.is_some(), theirs);
+        super::pid1::run(spec, ids, scope.is_some(), theirs, enable_unit);
         std::process::exit(1);
     };
     drop(theirs);
@@ -191,7 +192,7 @@ fn launch(spec: &FabricSpec, ids: &IdMap) -> Result<(Pid, Process, Link)> {
     if let Some(scope) = scope {
         cgroup::hand_over(&scope, pid, ids.root()).map_err(give_up)?;
     }
-    ours.send(&Order::Go, None)
+    ours.send(&Command::Go, None)
         .context("release the fabric")
         .map_err(give_up)?;
     let inside = Process::now(pid)
@@ -335,9 +336,9 @@ impl Supervisor {
         let read = BufReader::new(&stream).read_line(&mut line);
         let request = read.ok().and_then(|_| serde_json::from_str(&line).ok());
         let order = match request {
-            Some(Request::Reboot(name)) => Order::Boot(name),
-            Some(Request::Kill(name)) => Order::Kill(name),
-            Some(Request::Settle) => Order::Settle,
+            Some(Request::Reboot(name)) => Command::Boot(name),
+            Some(Request::Kill(name)) => Command::Kill(name),
+            Some(Request::Settle) => Command::Settle,
             // Exit instead of responding.
             Some(Request::Stop) => return Ok(false),
             None => {

@@ -10,6 +10,22 @@ use super::{LIBRARY, PROGRAM, Plan, etc};
 use crate::error::{Context as _, Error, Result};
 use crate::spec::File;
 
+/// Debian's `/etc/sudoers`.
+const SUDOERS: &str = "\
+# kubedrill's sudo never asks for a password. Add your own rules in /etc/sudoers.d.
+Defaults\tenv_reset
+Defaults\tmail_badpass
+Defaults\tsecure_path=\"/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\"
+Defaults\tuse_pty
+
+root\tALL=(ALL:ALL) ALL
+
+# Allow members of group sudo to execute any command
+%sudo\tALL=(ALL:ALL) ALL
+
+@includedir /etc/sudoers.d
+";
+
 /// Directories of a node with their modes.
 const DIRECTORIES: [(&str, u32); 26] = [
     ("/etc", 0o755),
@@ -72,7 +88,7 @@ pub(super) fn write_all(plan: &Plan<'_>, first_boot: bool) -> Result<()> {
             symlink(target, link).with_context(|| format!("link {link}"))?;
         }
     }
-    put(&File::new(crate::ssh::KEY, plan.ssh_key).mode(0o600))?;
+    put(&File::new(crate::paths::SSH_KEY, plan.ssh_key).mode(0o600))?;
     let node = plan.node;
     if first_boot {
         put(&File::new("/etc/hostname", format!("{}\n", node.name)))?;
@@ -89,7 +105,7 @@ pub(super) fn write_all(plan: &Plan<'_>, first_boot: bool) -> Result<()> {
         put(&File::new("/etc/machine-id", format!("{}\n", random_id()?)).mode(0o444))?;
         put(&File::new("/root/.bashrc", BASHRC))?;
         put(&File::new("/root/.profile", PROFILE))?;
-        put(&File::new("/etc/sudoers", crate::sudo::SUDOERS).mode(0o440))?;
+        put(&File::new("/etc/sudoers", SUDOERS).mode(0o440))?;
         for account in &node.users {
             etc::add_user(account).with_context(|| format!("add the user {}", account.name))?;
         }
@@ -107,7 +123,7 @@ pub(super) fn write_all(plan: &Plan<'_>, first_boot: bool) -> Result<()> {
             put(file)?;
         }
         for unit in &node.units {
-            crate::init::enable_at_first_boot(unit)?;
+            (plan.enable_unit)(unit)?;
         }
     }
     // Only once, so that a reboot doesn't bring back deleted programs. But where the upper layer
@@ -156,7 +172,7 @@ fn link_applets(names: &[String]) -> Result<()> {
 
 /// The procps programs that the host lacks, for which nodes get our applets.
 fn lacking() -> Vec<String> {
-    let names = crate::procps::NAMES.into_iter();
+    let names = ["ps", "pgrep", "pkill"].into_iter();
     names
         .filter(|name| !Path::new("/usr/bin").join(name).exists())
         .map(str::to_owned)

@@ -16,7 +16,6 @@ use nix::sched::{CloneFlags, unshare};
 use nix::unistd::{chdir, fchdir, pivot_root};
 
 use crate::error::{Context as _, Error, Result};
-use crate::init::READY_FD;
 use crate::netlink::Netlink;
 use crate::paths::{LIBRARY, PROGRAM};
 use crate::spec::{NodeSpec, Subnet};
@@ -26,6 +25,16 @@ pub(crate) use files::random_id;
 pub(crate) use mounts::{
     bind, ensure_dir, ensure_target, open_path, overlay_with, path_of, remount_bind,
 };
+
+/// The exit status with which a node's init asks to be booted again.
+pub const EXIT_REBOOT: i32 = 3;
+
+/// The descriptor on which init tells the fabric that it is ready.
+pub(crate) const READY_FD: i32 = 3;
+
+/// Enables a unit of a [`NodeSpec`]. It is called at the first boot, in the node's root file
+/// system, before init runs.
+pub type EnableUnit = fn(&str) -> Result<()>;
 
 /// Everything needed to build a node.
 pub(crate) struct Plan<'a> {
@@ -41,8 +50,9 @@ pub(crate) struct Plan<'a> {
     pub(crate) has_users: bool,
     /// The process limit across all users of all nodes.
     pub(crate) max_processes: u64,
-    /// The same on all nodes; see [`crate::ssh::KEY`].
+    /// The same on all nodes; see [`crate::paths::SSH_KEY`].
     pub(crate) ssh_key: &'a str,
+    pub(crate) enable_unit: EnableUnit,
 }
 
 /// Host paths, opened before `pivot_root` makes them unreachable.

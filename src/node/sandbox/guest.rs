@@ -1,0 +1,60 @@
+//! What the programs that run inside a node need from the sandbox: its init, `sudo`, `ssh` and the
+//! like. None of it creates or enters a namespace.
+
+use std::fs::File;
+use std::io::{self, Write as _};
+use std::os::fd::{AsRawFd as _, OwnedFd};
+use std::path::Path;
+use std::process::Command;
+use std::sync::Once;
+
+use nix::sched::CloneFlags;
+
+use crate::enter::{self, Request, Target};
+use crate::error::Result;
+use crate::node::READY_FD;
+use crate::spec::Exec;
+use crate::sys;
+
+pub use crate::enter::{
+    DEFAULT_PATH, Plan, RawMode, User, execute, execute_as_is, run_on_terminal, wait_status,
+    window_size,
+};
+pub use crate::error::Context;
+pub use crate::node::EXIT_REBOOT;
+pub use crate::paths::{PROGRAM, SHUTDOWN_MARKER, SSH_KEY};
+pub use crate::sys::{ignore_signals, read_proc, receive_fds, reset_signals, send_fds, start_time};
+
+/// Tells the fabric that the node has booted. Only its init may call this.
+pub fn report_ready() {
+    static REPORTED: Once = Once::new();
+    REPORTED.call_once(|| {
+        if let Ok(fd) = sys::inherited(READY_FD) {
+            let _ = File::from(fd).write_all(b"r");
+        }
+    });
+}
+
+/// Returns the child's PID in the parent and `None` in the child. Fails in a process with threads,
+/// whose locks could stay held in the child.
+pub fn fork() -> io::Result<Option<i32>> {
+    if sys::threads() > 1 {
+        return Err(io::Error::other("the process has threads"));
+    }
+    sys::fork_into(CloneFlags::empty())
+}
+
+/// A command that runs `exec` on this node. Its terminal's sizes arrive on `window`, as two 16-bit
+/// numbers (rows, columns) in native order.
+pub fn command(exec: Exec, window: Option<OwnedFd>) -> Result<Command> {
+    let request = Request {
+        target: Target::Here,
+        exec,
+        window: window.as_ref().map(OwnedFd::as_raw_fd),
+    };
+    let mut command = enter::command(Path::new(PROGRAM), &request)?;
+    if let Some(window) = window {
+        sys::pass_to_child(&mut command, window);
+    }
+    Ok(command)
+}

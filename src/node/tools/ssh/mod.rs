@@ -1,0 +1,95 @@
+//! `ssh` between nodes. Root has a key for all accounts on all nodes, and nobody else can log in.
+//! This is not the SSH protocol: the client sends one line of JSON that says what to run, followed
+//! by frames.
+
+mod client;
+mod copy;
+mod server;
+
+use std::io::{self, Read, Write};
+use std::net::TcpStream;
+
+use sandbox::guest::SSH_KEY as KEY;
+use serde::{Deserialize, Serialize};
+
+pub(crate) use client::run;
+pub(crate) use copy::run as run_copy;
+pub(crate) use server::serve;
+
+/// Where every node listens.
+const PORT: u16 = 22;
+
+/// The client's opening message.
+#[derive(Debug, Serialize, Deserialize)]
+struct Hello {
+    user: String,
+    /// The contents of [`KEY`], if the client can read it.
+    key: Option<String>,
+    /// A command for the user's shell; `None` starts a login shell.
+    command: Option<String>,
+    tty: bool,
+    term: String,
+    columns: u16,
+    rows: u16,
+}
+
+/// Frame types. A frame is a type byte, a big-endian 32-bit length, and the payload.
+const INPUT: u8 = b'i';
+const INPUT_END: u8 = b'e';
+const WINDOW: u8 = b'w';
+const OUTPUT: u8 = b'o';
+const ERROR: u8 = b'r';
+/// Its four bytes are the exit status, big-endian.
+const EXIT: u8 = b'x';
+
+/// The maximum frame size, which bounds what a broken peer can make us allocate.
+const LONGEST: u32 = 1 << 20;
+
+fn write_frame(mut stream: &TcpStream, kind: u8, bytes: &[u8]) -> io::Result<()> {
+    // The cast is safe: a payload comes from a single read.
+    let length = bytes.len() as u32;
+    let mut frame = Vec::with_capacity(bytes.len() + 5);
+    frame.push(kind);
+    frame.extend(length.to_be_bytes());
+    frame.extend(bytes);
+    stream.write_all(&frame)
+}
+
+/// The next frame; `None` when the peer has closed.
+fn read_frame(stream: &mut impl Read) -> io::Result<Option<(u8, Vec<u8>)>> {
+    let mut head = [0; 5];
+    match stream.read_exact(&mut head) {
+        Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(None),
+        outcome => outcome?,
+    }
+    let length = u32::from_be_bytes([head[1], head[2], head[3], head[4]]);
+    if length > LONGEST {
+        return Err(io::Error::other("a frame is too long"));
+    }
+    let mut bytes = vec![0; length as usize];
+    stream.read_exact(&mut bytes)?;
+    Ok(Some((head[0], bytes)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn frames_keep_their_bounds() {
+        let mut bytes: &[u8] = b"o\0\0\0\x02hix\0\0\0\x04\0\0\0\x07";
+        assert_eq!(
+            read_frame(&mut bytes).expect("read"),
+            Some((OUTPUT, b"hi".to_vec()))
+        );
+        assert_eq!(
+            read_frame(&mut bytes).expect("read"),
+            Some((EXIT, vec![0, 0, 0, 7]))
+        );
+        assert_eq!(read_frame(&mut bytes).expect("read"), None);
+        let mut huge: &[u8] = b"o\xff\xff\xff\xff";
+        assert!(read_frame(&mut huge).is_err());
+        let mut torn: &[u8] = b"o\0\0\0\x09hi";
+        assert!(read_frame(&mut torn).is_err());
+    }
+}
