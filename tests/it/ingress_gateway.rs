@@ -1,5 +1,5 @@
 //! The add-ons `ingress-nginx` and `gateway` in a lab. The details of their translation are tested
-//! in `src/node/ingress/tests`.
+//! in `src/addons/ingress/tests`.
 
 use crate::support::{Home, UNTIL_OK};
 

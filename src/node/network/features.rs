@@ -8,9 +8,8 @@ use std::{
 };
 
 use crate::{
-    netfilter::{IPV4, Socket},
+    netfilter::{CONNTRACK_GET, IPV4, Socket},
     nft::{Chain, Field, Hook, Installer, Statement, Table, Verdict},
-    proxy::conntrack,
 };
 
 /// The internal command `kernel-features`. It prints the kernel options that labs need and this
@@ -65,7 +64,5 @@ fn missing() -> Vec<&'static str> {
 }
 
 fn list_connections() -> io::Result<()> {
-    Socket::open()?
-        .dump(conntrack::GET, IPV4, &|_| {})
-        .map(drop)
+    Socket::open()?.dump(CONNTRACK_GET, IPV4, &|_| {}).map(drop)
 }

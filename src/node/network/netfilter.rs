@@ -12,6 +12,8 @@ use nix::{
 };
 
 pub const IPV4: u8 = libc::NFPROTO_IPV4 as u8;
+/// The request for tracked connections (`linux/netfilter/nfnetlink_conntrack.h`).
+pub const CONNTRACK_GET: u16 = 0x101;
 const NESTED: u16 = libc::NLA_F_NESTED as u16;
 /// The size of `nlmsghdr`, which four bytes of `nfgenmsg` follow.
 const HEADER_BYTES: usize = 16;

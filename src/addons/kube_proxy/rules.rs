@@ -4,8 +4,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 
 use sha2::{Digest, Sha256};
 
-use super::services::ServicePort;
-use crate::nft::{
+use network::nft::{
     Chain, Cidr,
     Field::{self, Destination, Source},
     Hook, Set, SetKind,
@@ -14,6 +13,8 @@ use crate::nft::{
     },
     Table, Value, Verdict,
 };
+
+use super::services::ServicePort;
 
 pub const TABLE: &str = "kube-proxy";
 const SERVICE_KEY: &[Field] = &[Destination, Field::Protocol, Field::Port];

@@ -7,9 +7,8 @@ use std::{
 };
 
 use kube_api::object::{self, at, flag, int, list, strings, text};
+use network::nft::{Cidr, Protocol};
 use serde_json::Value;
-
-use crate::nft::{Cidr, Protocol};
 
 /// One port of a Service that has an IPv4 cluster IP.
 pub struct ServicePort {

@@ -7,14 +7,14 @@ use std::{
     net::{Ipv4Addr, SocketAddrV4},
 };
 
-use super::services::ServicePort;
-use crate::{
-    netfilter::{Attribute, IPV4, Messages, Socket},
+use network::{
+    netfilter::{Attribute, CONNTRACK_GET, IPV4, Messages, Socket},
     nft::Protocol,
 };
 
+use super::services::ServicePort;
+
 // From `linux/netfilter/nfnetlink_conntrack.h`.
-pub const GET: u16 = 0x101;
 const DELETE: u16 = 0x102;
 const ORIGINAL: u16 = 1;
 const REPLY: u16 = 2;
@@ -53,7 +53,7 @@ impl Cleaner {
             return Ok(());
         }
         let socket = Socket::open()?;
-        for flow in socket.dump(GET, IPV4, &|_| {})? {
+        for flow in socket.dump(CONNTRACK_GET, IPV4, &|_| {})? {
             let original = flow.at(ORIGINAL);
             let service = address(original, DESTINATION);
             let is_stale = match routes.get(&service) {

@@ -11,11 +11,10 @@ use kube_api::{
     object::{annotation, at, flag, key, list, name, namespace, strings, text, uid},
     selector::LabelSelector,
 };
-use serde_json::Value;
-
-use crate::nft::{
+use network::nft::{
     self, Chain, Cidr, Field, Hook, Protocol, Set, SetKind, Statement, Table, Verdict,
 };
+use serde_json::Value;
 
 /// The names of the links to Calico's Pods start with this.
 pub const LINK_PREFIX: &str = "cali";

@@ -1,8 +1,9 @@
 //! `kube-proxy`. After every change to Services or EndpointSlices it computes the node's whole
 //! nftables table, and the [`Installer`] sends the differences.
+#![forbid(unsafe_code)]
 
 mod config;
-pub(crate) mod conntrack;
+mod conntrack;
 mod health;
 mod rules;
 mod services;
@@ -23,12 +24,12 @@ use kube_api::{
     resources::{ENDPOINT_SLICES, NODES, SERVICES},
 };
 use kube_client::{Client, Store};
-use serde_json::Value;
-
-use crate::{
+use network::{
     daemon::{Watcher, local_addresses},
     nft::{Cidr, Installer},
 };
+use serde_json::Value;
+
 use config::Config;
 use health::Health;
 

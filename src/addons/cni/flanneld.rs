@@ -3,13 +3,11 @@
 use std::{ffi::OsString, fs, process::ExitCode};
 
 use kube_api::object::text;
+use network::nft::{Installer, Table};
 use sandbox::Subnet;
 use serde_json::Value;
 
-use crate::{
-    agent::{self, Agent},
-    nft::{Installer, Table},
-};
+use crate::agent::{self, Agent};
 
 /// Tells the CNI plugin this node's subnet.
 pub const SUBNET_FILE: &str = "/run/flannel/subnet.env";

@@ -9,9 +9,10 @@ use kube_api::{
     resources::{CONFIG_MAPS, DAEMON_SETS, Registry, Resource},
 };
 use kube_client::{Client, Config, Store};
+use network::{daemon::Watcher, nft::Cidr};
 use serde_json::{Value, json};
 
-use crate::{agent, daemon::Watcher, nft::Cidr};
+use crate::agent;
 
 const NAME: &str = "tigera-operator";
 const API_VERSION: &str = "operator.tigera.io/v1";

@@ -6,9 +6,8 @@ use kube_api::{
     flags::{Flags, Kind, Table},
     object::{self, at, int, strings, text},
 };
+use network::nft::Cidr;
 use serde_json::{Value, json};
-
-use crate::nft::Cidr;
 
 pub const FLAGS: Table = Table {
     own: &[

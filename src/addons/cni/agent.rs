@@ -7,15 +7,16 @@ use kube_api::{
     resources::NODES,
 };
 use kube_client::{Client, Config, Store};
+use network::{
+    daemon::Watcher,
+    nft::{Chain, Cidr, Field, Hook, Statement, Verdict},
+};
 use sandbox::Subnet;
 use serde_json::Value;
 use tokio::{
     net::TcpStream,
     time::{sleep, timeout},
 };
-
-use crate::daemon::Watcher;
-use crate::nft::{Chain, Cidr, Field, Hook, Statement, Verdict};
 
 /// Runs a daemon until it fails or is terminated. Its routes and rules outlive it.
 pub fn run(work: Pin<Box<dyn Future<Output = Result<(), String>>>>) -> ExitCode {

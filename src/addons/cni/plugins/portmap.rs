@@ -3,10 +3,10 @@
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 use kube_api::object::{list, text};
+use network::nft::{Chain, Cidr, Field, Hook, Installer, Protocol, Statement, Table, Verdict};
 use serde_json::Value;
 
 use super::{Call, address};
-use crate::nft::{Chain, Cidr, Field, Hook, Installer, Protocol, Statement, Table, Verdict};
 
 pub(super) fn run(call: &Call) -> Result<Value, String> {
     let mappings = list(&call.config, "runtimeConfig.portMappings");

@@ -1,6 +1,7 @@
 //! The add-on `load-balancer`, which works like kube-vip in ARP mode and runs on every node. The
 //! first ready one gives LoadBalancer Services addresses from a pool in the nodes' subnet. One node
 //! adds each address to its interface, and kube-proxy there forwards the traffic.
+#![forbid(unsafe_code)]
 
 use std::{
     collections::BTreeSet, env, ffi::OsString, io, net::Ipv4Addr, ops::RangeInclusive,
@@ -14,10 +15,9 @@ use kube_api::{
     resources::{ENDPOINT_SLICES, PODS, SERVICES},
 };
 use kube_client::{Client, Config, Recorder, Store};
+use network::daemon::{Watcher, local_addresses};
 use nix::sys::socket::{self, AddressFamily, MsgFlags, SockFlag, SockType};
 use serde_json::{Value, json};
-
-use crate::daemon::{Watcher, local_addresses};
 
 const NAME: &str = "load-balancer";
 const INTERFACE: &str = "eth0";

@@ -7,6 +7,10 @@ use kube_api::{
     resources::{NAMESPACES, NETWORK_POLICIES, PODS},
 };
 use kube_client::Store;
+use network::{
+    daemon::Watcher,
+    nft::{Cidr, Installer},
+};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::{
@@ -18,10 +22,7 @@ use tokio::{
 
 use crate::{
     agent::{self, Agent},
-    daemon::Watcher,
-    felix,
-    nft::{Cidr, Installer},
-    policy,
+    felix, policy,
 };
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(45);
