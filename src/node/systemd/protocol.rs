@@ -92,7 +92,10 @@ pub(super) struct Info {
 
 /// Sends a request to init and waits for the response.
 pub(super) fn ask(request: &Request) -> Result<Response> {
-    let what = "reach this node's init";
+    let what = match nix::unistd::geteuid().is_root() {
+        true => "reach this node's init",
+        false => "reach this node's init without sudo",
+    };
     let stream = UnixStream::connect(CONTROL_SOCKET).context(what)?;
     let mut line = serde_json::to_vec(request).context(what)?;
     line.push(b'\n');

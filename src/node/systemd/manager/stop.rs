@@ -126,10 +126,12 @@ impl Manager {
     }
 
     pub(crate) fn signal_stop(&mut self, name: &str) {
-        let left = self.processes(name);
+        let mut left = self.processes(name);
         let Some(service) = self.services.get_mut(name) else {
             return;
         };
+        // Just after the fork, the main process isn't in its own session yet.
+        left.extend(service.main.filter(|main| !left.contains(main)));
         let signal = service.unit.kill_signal;
         let main_only = service.unit.kill_main_only && service.main.is_some();
         service.enter(Phase::StopSignal);
