@@ -415,7 +415,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_over_anothers_key_is_refused() {
+    fn a_request_signed_with_another_key_is_refused() {
         let key = || KeyPair::generate().unwrap();
         let params = CertificateParams::default();
         let (own, other) = (key(), key());

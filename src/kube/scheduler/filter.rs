@@ -202,7 +202,7 @@ pub fn choose<'a>(
         return Err("no nodes available to schedule pods".to_string());
     }
     let mut reasons: BTreeMap<String, usize> = BTreeMap::new();
-    let mut preemptable = 0;
+    let mut preemptible = 0;
     let mut best: Option<(i64, Node<'a>)> = None;
     for &node in nodes {
         match filter(pod, node, nodes, assigned, filter_volumes) {
@@ -213,7 +213,7 @@ pub fn choose<'a>(
                 }
             }
             Err(reason) => {
-                preemptable += usize::from(reason.preemption_may_help());
+                preemptible += usize::from(reason.preemption_may_help());
                 for message in reason.messages() {
                     *reasons.entry(message).or_default() += 1;
                 }
@@ -230,15 +230,15 @@ pub fn choose<'a>(
         .collect();
     parts.sort();
     let mut preemption = Vec::new();
-    if preemptable > 0 {
+    if preemptible > 0 {
         preemption.push(format!(
-            "{preemptable} No preemption victims found for incoming pod"
+            "{preemptible} No preemption victims found for incoming pod"
         ));
     }
-    if preemptable < total {
+    if preemptible < total {
         preemption.push(format!(
             "{} Preemption is not helpful for scheduling",
-            total - preemptable
+            total - preemptible
         ));
     }
     preemption.sort();
