@@ -57,7 +57,7 @@ fn applet(name: &OsStr) -> Option<Applet> {
         "reboot" | "poweroff" | "halt" | "shutdown" => systemd::run_power,
         "sandbox-init" => systemd::run_init,
         "sandbox-enter" => |args| node_tools::run_server(&args).unwrap_or_else(|| sandbox(args)),
-        "sandbox-fabric" | "sandbox-container" => sandbox,
+        "sandbox-supervisor" | "sandbox-container" => sandbox,
         "busybox" => applets::run,
         "grade-inside" => cli::run_grader,
         "render-templates" => cli::run_template_worker,

@@ -4,7 +4,7 @@ use std::net::TcpListener;
 use std::process::Command;
 use std::{env, fs};
 
-use sandbox::{Fabric, FabricSpec, File, NodeSpec};
+use sandbox::{File, NodeSpec, Sandbox, SandboxSpec};
 
 use crate::support::{
     Home, Host, Running, UNTIL_OK, again_as_an_ordinary_user, is_root, program, run,
@@ -37,13 +37,13 @@ done
 #[test]
 fn containers_reach_at_most_their_node() {
     let home = Home::new();
-    let mut other = FabricSpec::new(home.path().join("other"));
+    let mut other = SandboxSpec::new(home.path().join("other"));
     other.program = program();
     other
         .nodes
         .push(NodeSpec::new("other", other.subnet.host(77)));
     other.nodes[0].files.push(File::new("/other-lab", ""));
-    let other = Fabric::start(&other).expect("another lab");
+    let other = Sandbox::start(&other).expect("another lab");
     // On 127.0.0.1, the node's runtime could happen to have the same port.
     let listener = TcpListener::bind("127.0.0.77:0").expect("a port");
     let script = format!(

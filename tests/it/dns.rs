@@ -40,7 +40,7 @@ fn transcript(is_ours: bool) -> Transcript {
     let opt = session
         .unwrap()
         .path()
-        .join("fabric/nodes/controlplane/root/opt");
+        .join("sandbox/nodes/controlplane/root/opt");
     if !is_ours {
         copy_tree(&built::reference("debian/network-tools"), &opt.join("real"));
         fs::copy(

@@ -432,7 +432,7 @@ fn a_resumed_lab_reaches_only_its_own_files() {
         record["worked_seconds"] = u64::MAX.into();
         record["hints"]["one"] = u64::MAX.into();
     });
-    edit("grader/fabric.json", &|spec| {
+    edit("grader/sandbox.json", &|spec| {
         spec["session_dir"] = json!(user.path("Documents"));
         spec["nodes"][0]["binds"][0]["host"] = json!(user.path(".ssh"));
     });
@@ -447,7 +447,7 @@ fn a_resumed_lab_reaches_only_its_own_files() {
         2
     );
 
-    edit("grader/fabric.json", &|spec| {
+    edit("grader/sandbox.json", &|spec| {
         spec["nodes"][0]["binaries"] = json!([["etcdctl", user.path(".ssh/id_ed25519")]]);
     });
     user.run(&["start", "mine", "--resume"], "").expect(2);

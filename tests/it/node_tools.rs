@@ -3,11 +3,11 @@
 use std::path::Path;
 use std::process::Stdio;
 
-use sandbox::{Account, Directory, Exec, Fabric, FabricSpec, NodeSpec};
+use sandbox::{Account, Directory, Exec, NodeSpec, Sandbox, SandboxSpec};
 
 /// Two nodes, `etcd1` and `etcd2`, with the tools of a machine and nothing that runs.
-pub fn fabric(session: &Path) -> Fabric {
-    let mut spec = FabricSpec::new(session);
+pub fn sandbox(session: &Path) -> Sandbox {
+    let mut spec = SandboxSpec::new(session);
     spec.program = crate::support::program();
     for (name, number) in [("etcd1", 171), ("etcd2", 172)] {
         let mut node = NodeSpec::new(name, spec.subnet.host(number));
@@ -43,14 +43,14 @@ pub fn fabric(session: &Path) -> Fabric {
             uid: 950,
         });
     }
-    Fabric::start(&spec).expect("the nodes boot")
+    Sandbox::start(&spec).expect("the nodes boot")
 }
 
 /// Runs `script` with its own text as standard input, as a script is run that is piped into
 /// a shell.
-pub fn bash(fabric: &Fabric, script: &str) -> String {
+pub fn bash(sandbox: &Sandbox, script: &str) -> String {
     let exec = Exec::bash(format!("exec 2>&1; {script}"));
-    let output = fabric
+    let output = sandbox
         .command("etcd1", &exec)
         .expect("a command")
         .stdin(Stdio::null())
@@ -62,9 +62,9 @@ pub fn bash(fabric: &Fabric, script: &str) -> String {
 /// Each row: what is typed, and what must be printed somewhere; a number with a line's end, as a
 /// line of its own. Rows build on each other.
 #[track_caller]
-pub fn holds(fabric: &Fabric, rows: &[(&str, &str)]) {
+pub fn holds(sandbox: &Sandbox, rows: &[(&str, &str)]) {
     for (typed, expected) in rows {
-        let printed = bash(fabric, typed);
+        let printed = bash(sandbox, typed);
         let number = expected.strip_suffix('\n').unwrap_or_default();
         let held = match number.parse::<u64>() {
             Ok(_) => printed.lines().any(|line| line.trim() == number),
@@ -77,9 +77,9 @@ pub fn holds(fabric: &Fabric, rows: &[(&str, &str)]) {
 #[test]
 fn files_and_commands_travel_between_nodes() {
     let dir = tempfile::tempdir().expect("a directory");
-    let fabric = fabric(&dir.path().join("session"));
+    let sandbox = sandbox(&dir.path().join("session"));
     holds(
-        &fabric,
+        &sandbox,
         &[
             ("ssh etcd2 hostname", "etcd2"),
             ("ssh etcd2 'exit 7'; echo $?", "7"),
@@ -129,12 +129,12 @@ fn files_and_commands_travel_between_nodes() {
 fn the_small_ps_and_pgrep_say_what_the_hosts_say() {
     assert!(Path::new("/usr/bin/pgrep").exists(), "install procps");
     let dir = tempfile::tempdir().expect("a directory");
-    let fabric = fabric(&dir.path().join("session"));
+    let sandbox = sandbox(&dir.path().join("session"));
     let begin = "mkdir /tmp/small; for name in ps pgrep pkill; do \
                  ln -s /usr/local/lib/kubedrill/kubedrill /tmp/small/$name; done; \
                  for n in 1 2; do setsid sleep 10$n >/dev/null 2>&1 & done; \
                  until [ $(pgrep -cx sleep) = 2 ]; do sleep 0.05; done; echo begun";
-    holds(&fabric, &[(begin, "begun")]);
+    holds(&sandbox, &[(begin, "begun")]);
     for typed in [
         "pgrep -x sleep",
         "pgrep -xn sleep",
@@ -151,11 +151,11 @@ fn the_small_ps_and_pgrep_say_what_the_hosts_say() {
         "ps -e -o comm= | grep sleep",
         "ps aux | grep '[s]leep 10' | cut -c1-15",
     ] {
-        let small = bash(&fabric, &format!("PATH=/tmp/small:$PATH; {typed}"));
-        assert_eq!(small, bash(&fabric, typed), "{typed}");
+        let small = bash(&sandbox, &format!("PATH=/tmp/small:$PATH; {typed}"));
+        assert_eq!(small, bash(&sandbox, typed), "{typed}");
     }
     let end = "/tmp/small/pkill -e -x sleep; until ! pgrep -x sleep; do sleep 0.05; done";
-    holds(&fabric, &[(end, "sleep killed (pid ")]);
+    holds(&sandbox, &[(end, "sleep killed (pid ")]);
 }
 
 /// `script` types at a terminal of its own, 91 columns wide and 37 lines high.
@@ -164,7 +164,7 @@ const TERMINAL: &str = "t() { script -qec \"stty cols 91 rows 37; $1\" /dev/null
 #[test]
 fn ssh_brings_a_terminal_along() {
     let dir = tempfile::tempdir().expect("a directory");
-    let fabric = fabric(&dir.path().join("session"));
+    let sandbox = sandbox(&dir.path().join("session"));
     for (typed, expected) in [
         // What is typed by a person at a prompt.
         (
@@ -219,7 +219,7 @@ fn ssh_brings_a_terminal_along() {
         ("ssh; echo $?", "usage: ssh "),
     ] {
         // The end of its input is typed as well, at any moment, and echoed.
-        let printed = bash(&fabric, &format!("{TERMINAL}{typed}")).replace("^@", "");
+        let printed = bash(&sandbox, &format!("{TERMINAL}{typed}")).replace("^@", "");
         assert!(printed.contains(expected), "{typed}\n{printed:?}");
         assert!(!printed.contains("never"), "{typed}\n{printed:?}");
     }
@@ -228,9 +228,9 @@ fn ssh_brings_a_terminal_along() {
 #[test]
 fn several_files_and_directories_are_copied_both_ways() {
     let dir = tempfile::tempdir().expect("a directory");
-    let fabric = fabric(&dir.path().join("session"));
+    let sandbox = sandbox(&dir.path().join("session"));
     holds(
-        &fabric,
+        &sandbox,
         &[
             (
                 "cd /tmp; echo a > a; echo b > b; scp a b etcd2:/srv/; ssh etcd2 'cat /srv/[ab]'",
@@ -266,7 +266,7 @@ fn several_files_and_directories_are_copied_both_ways() {
 #[test]
 fn packages_and_releases_are_served_without_a_network() {
     let dir = tempfile::tempdir().expect("a directory");
-    let fabric = fabric(&dir.path().join("session"));
+    let sandbox = sandbox(&dir.path().join("session"));
     let base = "https://github.com/etcd-io/etcd/releases/download/v3.5.12";
     let archive = match std::env::consts::ARCH {
         "aarch64" => "etcd-v3.5.12-linux-arm64",
@@ -307,7 +307,7 @@ fn packages_and_releases_are_served_without_a_network() {
     ] {
         let fill = |text: &str| text.replace("BASE", base).replace("ARCHIVE", archive);
         let (typed, expected) = (fill(typed), fill(expected));
-        let printed = bash(&fabric, &typed);
+        let printed = bash(&sandbox, &typed);
         assert!(printed.contains(&expected), "{typed}\n{printed}");
     }
 }
@@ -316,9 +316,9 @@ fn packages_and_releases_are_served_without_a_network() {
 #[ignore = "needs root, or `uidmap` and subordinate IDs"]
 fn users_own_what_is_theirs() {
     let dir = tempfile::tempdir().expect("a directory");
-    let fabric = fabric(&dir.path().join("session"));
+    let sandbox = sandbox(&dir.path().join("session"));
     holds(
-        &fabric,
+        &sandbox,
         &[
             ("stat -c '%U %a' /srv/keep", "keeper 700"),
             ("id keeper", "uid=950(keeper) gid=950(keeper)"),
@@ -346,11 +346,11 @@ fn users_own_what_is_theirs() {
 #[test]
 fn services_of_all_types_timers_and_edits() {
     let dir = tempfile::tempdir().expect("a directory");
-    let fabric = fabric(&dir.path().join("session"));
+    let sandbox = sandbox(&dir.path().join("session"));
     let unit = |name: &str, text: &str| {
         let path = format!("/etc/systemd/system/{name}");
         bash(
-            &fabric,
+            &sandbox,
             &format!("printf '{text}' > {path}; systemctl daemon-reload"),
         )
     };
@@ -390,7 +390,7 @@ fn services_of_all_types_timers_and_edits() {
         "[Service]\\nExecStart=/bin/sleep 1000\\nRestart=always\\nRestartSec=1000\\n",
     );
     holds(
-        &fabric,
+        &sandbox,
         &[
             (
                 "systemctl start daemon; systemctl is-active daemon | grep -x active",
@@ -497,9 +497,9 @@ fn services_of_all_types_timers_and_edits() {
             ),
         ],
     );
-    fabric.reboot("etcd1").expect("it boots again");
+    sandbox.reboot("etcd1").expect("it boots again");
     holds(
-        &fabric,
+        &sandbox,
         &[
             // What was taken off a machine does not come back by a reboot.
             ("[ -e /usr/local/bin/apt-get ] || echo gone", "gone"),

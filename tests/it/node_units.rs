@@ -1,17 +1,17 @@
 //! Units and the journal: reloads, lists and failures in `systemctl`; searching and following in
 //! `journalctl`.
 
-use sandbox::Fabric;
+use sandbox::Sandbox;
 
-use crate::node_tools::{bash, fabric, holds};
+use crate::node_tools::{bash, holds, sandbox};
 
 /// Writes unit files and has init read them.
-fn units(fabric: &Fabric, files: &[(&str, &str)]) {
+fn units(sandbox: &Sandbox, files: &[(&str, &str)]) {
     let mut script = String::new();
     for (name, text) in files {
         script += &format!("cat > /etc/systemd/system/{name} <<'END'\n{text}\nEND\n");
     }
-    let printed = bash(fabric, &(script + "systemctl daemon-reload"));
+    let printed = bash(sandbox, &(script + "systemctl daemon-reload"));
     assert_eq!(printed, "", "a silent reload");
 }
 
@@ -37,10 +37,10 @@ const RELOADING: [(&str, &str); 4] = [
 #[test]
 fn a_reload_is_run_refused_or_told_as_failed() {
     let dir = tempfile::tempdir().expect("a directory");
-    let fabric = fabric(&dir.path().join("session"));
-    units(&fabric, &RELOADING);
+    let sandbox = sandbox(&dir.path().join("session"));
+    units(&sandbox, &RELOADING);
     holds(
-        &fabric,
+        &sandbox,
         &[
             (
                 "systemctl reload good; echo $?",
@@ -138,14 +138,14 @@ const ONESHOTS: [(&str, &str); 7] = [
 #[test]
 fn oneshots_environment_files_and_restarts() {
     let dir = tempfile::tempdir().expect("a directory");
-    let fabric = fabric(&dir.path().join("session"));
-    units(&fabric, &ONESHOTS);
+    let sandbox = sandbox(&dir.path().join("session"));
+    units(&sandbox, &ONESHOTS);
     bash(
-        &fabric,
+        &sandbox,
         "printf '# A remark.\\nB=file\\nC=\"two words\"\\nD=it'\"'\"'s\\n' > /etc/default/told",
     );
     holds(
-        &fabric,
+        &sandbox,
         &[
             // `start` waits for all commands; one with a dash may fail.
             (
@@ -238,9 +238,9 @@ fn oneshots_environment_files_and_restarts() {
 #[test]
 fn lists_show_what_is_asked_for() {
     let dir = tempfile::tempdir().expect("a directory");
-    let fabric = fabric(&dir.path().join("session"));
+    let sandbox = sandbox(&dir.path().join("session"));
     units(
-        &fabric,
+        &sandbox,
         &[
             (
                 "runs-a.service",
@@ -275,7 +275,7 @@ fn lists_show_what_is_asked_for() {
          To show all installed unit files use 'systemctl list-unit-files'.\n"
     );
     holds(
-        &fabric,
+        &sandbox,
         &[
             (
                 "systemctl start runs-a runs-b done often.timer fails; echo $?",
@@ -378,12 +378,12 @@ const SPEAKER: &str = "[Service]\nSyslogIdentifier=speaker\n\
 #[test]
 fn the_journal_is_searched_and_followed() {
     let dir = tempfile::tempdir().expect("a directory");
-    let fabric = fabric(&dir.path().join("session"));
+    let sandbox = sandbox(&dir.path().join("session"));
     let words = |text: &str| {
         format!("[Service]\nType=oneshot\nExecStart=/bin/bash -c 'printf \"{text}\\n\"'")
     };
     units(
-        &fabric,
+        &sandbox,
         &[
             ("speaker.service", SPEAKER),
             ("one.service", &words("first\\nsecond\\nthird")),
@@ -391,7 +391,7 @@ fn the_journal_is_searched_and_followed() {
         ],
     );
     holds(
-        &fabric,
+        &sandbox,
         &[
             (
                 "systemctl start one; journalctl -u one -o cat",
@@ -505,9 +505,9 @@ fn the_journal_is_searched_and_followed() {
             ),
         ],
     );
-    fabric.reboot("etcd1").expect("it boots again");
+    sandbox.reboot("etcd1").expect("it boots again");
     holds(
-        &fabric,
+        &sandbox,
         &[
             (
                 "systemctl start two; journalctl -b -u one",
@@ -531,9 +531,9 @@ const HELD: &str = "echo $(awk '/^RssAnon/ { print $2 }' /proc/1/status) $(ls /p
 #[test]
 fn process_1_stays_as_small_as_it_was() {
     let dir = tempfile::tempdir().expect("a directory");
-    let fabric = fabric(&dir.path().join("session"));
+    let sandbox = sandbox(&dir.path().join("session"));
     units(
-        &fabric,
+        &sandbox,
         &[
             (
                 "runs.service",
@@ -547,7 +547,7 @@ fn process_1_stays_as_small_as_it_was() {
     );
     let held = |rounds: usize| {
         let printed = bash(
-            &fabric,
+            &sandbox,
             &format!(
                 "for round in $(seq {rounds}); do systemctl restart runs; systemctl start fails; \
                  systemctl status runs; done > /dev/null 2>&1; ssh -q etcd2 true; \
@@ -573,13 +573,13 @@ fn process_1_stays_as_small_as_it_was() {
 #[test]
 fn a_restart_too_many_is_told_at_once() {
     let dir = tempfile::tempdir().expect("a directory");
-    let fabric = fabric(&dir.path().join("session"));
+    let sandbox = sandbox(&dir.path().join("session"));
     units(
-        &fabric,
+        &sandbox,
         &[("runs.service", "[Service]\nExecStart=/bin/sleep 1000")],
     );
     holds(
-        &fabric,
+        &sandbox,
         &[(
             "for number in 1 2 3 4 5 6; do timeout 20 systemctl restart runs; echo $?; done",
             "0\n0\n0\n0\n0\nJob for runs.service failed because start of the service was \

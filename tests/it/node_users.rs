@@ -1,6 +1,6 @@
 //! `sudo`, `su` and `ssh` for a node's ordinary users. The messages are those of sudo 1.9.13.
 
-use crate::node_tools::{bash, fabric, holds};
+use crate::node_tools::{bash, holds, sandbox};
 
 /// `as USER COMMAND`, and `rule LINE…` for the user `bob`.
 const SETUP: &str = r#"
@@ -18,9 +18,9 @@ sed -i '/^sudo:/s/$/ada/' /etc/group
 fn with_users(rows: &[(&str, &str)]) {
     assert!(sandbox::maps_users(), "only one user can be mapped");
     let dir = tempfile::tempdir().expect("a directory");
-    let fabric = fabric(&dir.path().join("session"));
-    assert_eq!(bash(&fabric, SETUP), "");
-    holds(&fabric, rows);
+    let sandbox = sandbox(&dir.path().join("session"));
+    assert_eq!(bash(&sandbox, SETUP), "");
+    holds(&sandbox, rows);
 }
 
 #[test]

@@ -141,7 +141,7 @@ fn extreme_numbers_in_workloads_stop_nothing() {
         let is_workload = kind.shape().is_some_and(|shape| has_pod_spec(&shape));
         assert!(!is_workload || !bases.is_empty(), "no {}", kind.kind);
         for base in bases {
-            cases.add_kind(&kind, &kind.typed(&base), &input["parts"]);
+            cases.add_kind(&kind, &kind.with_type_meta(&base), &input["parts"]);
         }
     }
     let mut script = "mkdir /root/cases; cd /root/cases\n".to_owned();

@@ -6,14 +6,14 @@ mod truth_table;
 
 use std::{fs, io, net::TcpListener, process::Command};
 
-use sandbox::{Exec, Fabric};
+use sandbox::{Exec, Sandbox};
 
 use crate::kubelet_node::pods::{run_on, script};
 use crate::support::{Home, Host, Running, UNTIL_OK, again_as_an_ordinary_user, run};
 
 /// A running lab, which ends when it is dropped.
 pub struct Lab {
-    pub fabric: Fabric,
+    pub sandbox: Sandbox,
     _shell: Running,
     _home: Home,
 }
@@ -27,9 +27,9 @@ impl Lab {
                 .arg(home.bare_lab(shape)),
         );
         shell.await_text("Ready after");
-        let fabric = Fabric::attach(&home.sessions().join("bare/fabric")).expect("its state");
+        let sandbox = Sandbox::attach(&home.sessions().join("bare/sandbox")).expect("its state");
         Self {
-            fabric: fabric.expect("it runs"),
+            sandbox: sandbox.expect("it runs"),
             _shell: shell,
             _home: home,
         }
@@ -40,7 +40,7 @@ impl Lab {
     fn rows(&self, table: &str) {
         let exec = Exec::bash([UNTIL_OK, &script(table)].concat());
         let ended = run(
-            &mut self.fabric.command("controlplane", &exec).expect("a node"),
+            &mut self.sandbox.command("controlplane", &exec).expect("a node"),
             "",
         );
         assert!(
@@ -55,7 +55,7 @@ impl Lab {
     #[track_caller]
     fn on_router(&self, command: &Command) -> String {
         run(
-            &mut self.fabric.enter_network(command).expect("a network"),
+            &mut self.sandbox.enter_network(command).expect("a network"),
             "",
         )
         .expect(0)
@@ -129,7 +129,7 @@ mod built_referees {
                 format!("/root/reference/{name}"),
                 fs::read(plugin).expect("a plugin"),
             );
-            lab.fabric
+            lab.sandbox
                 .write_file("controlplane", &file.mode(0o755))
                 .expect("a node");
         }

@@ -25,7 +25,7 @@ fn traffic_reaches_the_right_pods() {
 fn transcript(is_reference: bool) -> Transcript {
     let lab = Lab::start("workers = 0\nnetwork = 'none'");
     let bash = |script: &str| {
-        lab.fabric
+        lab.sandbox
             .command("controlplane", &Exec::bash(script))
             .expect("a node")
     };

@@ -6,7 +6,7 @@ use kube_api::{
     object::{list, name, text},
     resources::NODES,
 };
-use kube_client::{Client, Config, Store};
+use kube_client::{Client, Config, Informer};
 use network::{
     daemon::Watcher,
     nft::{Chain, Cidr, Field, Hook, Statement, Verdict},
@@ -52,7 +52,7 @@ pub struct Agent {
     /// The name of its node.
     pub node: String,
     pub pod_cidr: Subnet,
-    pub nodes: Arc<Store>,
+    pub nodes: Arc<Informer>,
 }
 
 impl Agent {
@@ -124,7 +124,7 @@ pub async fn await_service(client: &Client) {
 
 struct Routes {
     node: String,
-    nodes: Arc<Store>,
+    nodes: Arc<Informer>,
     installed: Vec<(Subnet, Ipv4Addr)>,
 }
 

@@ -6,7 +6,7 @@ use kube_api::{
     object::{key, list, resource_version, text},
     resources::{NAMESPACES, NETWORK_POLICIES, PODS},
 };
-use kube_client::Store;
+use kube_client::Informer;
 use network::{
     daemon::Watcher,
     nft::{Cidr, Installer},
@@ -51,9 +51,9 @@ pub fn run_calico_node(args: Vec<OsString>) -> ExitCode {
 
 struct Daemon {
     agent: Agent,
-    pods: Arc<Store>,
-    namespaces: Arc<Store>,
-    policies: Arc<Store>,
+    pods: Arc<Informer>,
+    namespaces: Arc<Informer>,
+    policies: Arc<Informer>,
     /// Pods that aren't in the API, each for as long as its client stays connected.
     guests: Mutex<Vec<Arc<Value>>>,
     installer: Mutex<Installer>,
@@ -193,7 +193,7 @@ impl Daemon {
     }
 
     /// Waits until a store has every change that was made before the call.
-    async fn catch_up(&self, store: &Store) -> kube_client::Result<()> {
+    async fn catch_up(&self, store: &Informer) -> kube_client::Result<()> {
         let mut pause = Duration::from_millis(2);
         while !is_up_to_date(
             store,
@@ -207,7 +207,7 @@ impl Daemon {
 }
 
 /// Whether a store has all of a list's objects, and otherwise only ones that are newer than the list.
-fn is_up_to_date(store: &Store, listed: &Value) -> bool {
+fn is_up_to_date(store: &Informer, listed: &Value) -> bool {
     let version = |object: &Value| resource_version(object).parse::<u64>().unwrap_or(0);
     let mut held: BTreeMap<String, u64> = store
         .all()

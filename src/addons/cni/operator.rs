@@ -8,7 +8,7 @@ use kube_api::{
     object::{self, int, list, text},
     resources::{CONFIG_MAPS, DAEMON_SETS, Registry, Resource},
 };
-use kube_client::{Client, Config, Store};
+use kube_client::{Client, Config, Informer};
 use network::{daemon::Watcher, nft::Cidr};
 use serde_json::{Value, json};
 
@@ -34,9 +34,9 @@ pub fn run(args: Vec<OsString>) -> ExitCode {
 
 struct Operator {
     client: Client,
-    installations: Arc<Store>,
-    statuses: Arc<Store>,
-    daemon_sets: Arc<Store>,
+    installations: Arc<Informer>,
+    statuses: Arc<Informer>,
+    daemon_sets: Arc<Informer>,
 }
 
 async fn serve() -> Result<(), String> {

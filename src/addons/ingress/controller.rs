@@ -7,7 +7,7 @@ use std::time::Duration;
 use go::klog;
 use kube_api::object;
 use kube_api::resources::{self, Resource};
-use kube_client::{Client, Recorder, Store};
+use kube_client::{Client, Informer, Recorder};
 use net::http::{Handler, Server};
 use serde_json::Value;
 use tokio::sync::Notify;
@@ -81,7 +81,11 @@ impl Controller {
     }
 
     /// Starts the informers and waits for their first lists. Returns them by kind.
-    async fn watch(&self, client: &Client, changed: &Arc<Notify>) -> BTreeMap<String, Arc<Store>> {
+    async fn watch(
+        &self,
+        client: &Client,
+        changed: &Arc<Notify>,
+    ) -> BTreeMap<String, Arc<Informer>> {
         let mut stores = BTreeMap::new();
         let common = [
             &*resources::SERVICES,
@@ -89,7 +93,7 @@ impl Controller {
             &*resources::SECRETS,
         ];
         for resource in self.kinds.iter().chain(common) {
-            let (store, changed) = (Store::new(resource, ""), changed.clone());
+            let (store, changed) = (Informer::new(resource, ""), changed.clone());
             store.on_change(move |_, _| changed.notify_one());
             tokio::spawn(store.clone().run(client.clone()));
             stores.insert(resource.kind.clone(), store);
@@ -112,7 +116,7 @@ fn announce(events: &Recorder, served: &[Value], known: &BTreeSet<String>) -> BT
 
 async fn write(
     client: &Client,
-    store: &Store,
+    store: &Informer,
     verb: Verb,
     item: &Value,
 ) -> kube_client::Result<()> {
@@ -123,7 +127,7 @@ async fn write(
         Verb::Patch => client.patch(resource, namespace, name, "", item).await,
         Verb::UpdateStatus => {
             client
-                .update(resource, &resource.typed(item), "status")
+                .update(resource, &resource.with_type_meta(item), "status")
                 .await
         }
         Verb::Delete => {

@@ -142,7 +142,7 @@ impl<'a> Translator<'a> {
             return None;
         }
         self.plan.set_status("Ingress", ingress, status);
-        self.plan.served.push(INGRESSES.typed(ingress));
+        self.plan.served.push(INGRESSES.with_type_meta(ingress));
         Some(self.read_annotations(ingress))
     }
 

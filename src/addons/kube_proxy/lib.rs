@@ -23,7 +23,7 @@ use kube_api::{
     object::{list, text},
     resources::{ENDPOINT_SLICES, NODES, SERVICES},
 };
-use kube_client::{Client, Store};
+use kube_client::{Client, Informer};
 use network::{
     daemon::{Watcher, local_addresses},
     nft::{Cidr, Installer},
@@ -114,9 +114,9 @@ fn node_ip(node: &Value) -> Option<Ipv4Addr> {
 struct Proxy {
     config: Config,
     watcher: Watcher,
-    nodes: Arc<Store>,
-    services: Arc<Store>,
-    slices: Arc<Store>,
+    nodes: Arc<Informer>,
+    services: Arc<Informer>,
+    slices: Arc<Informer>,
     installer: Installer,
     conntrack: conntrack::Cleaner,
     health: Health,

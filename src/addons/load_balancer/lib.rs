@@ -14,7 +14,7 @@ use kube_api::{
     object::{self, at, list, text},
     resources::{ENDPOINT_SLICES, PODS, SERVICES},
 };
-use kube_client::{Client, Config, Recorder, Store};
+use kube_client::{Client, Config, Informer, Recorder};
 use network::daemon::{Watcher, local_addresses};
 use nix::sys::socket::{self, AddressFamily, MsgFlags, SockFlag, SockType};
 use serde_json::{Value, json};
@@ -73,9 +73,9 @@ struct Balancer {
     node: String,
     client: Client,
     events: Recorder,
-    peers: Arc<Store>,
-    services: Arc<Store>,
-    slices: Arc<Store>,
+    peers: Arc<Informer>,
+    services: Arc<Informer>,
+    slices: Arc<Informer>,
 }
 
 impl Balancer {
@@ -129,7 +129,7 @@ impl Balancer {
         service: &Value,
         address: Result<Ipv4Addr, String>,
     ) -> kube_client::Result<()> {
-        let mut new = SERVICES.typed(service);
+        let mut new = SERVICES.with_type_meta(service);
         let ingress = address.iter().map(|ip| json!({"ip": ip})).collect();
         object::set(&mut new, "status.loadBalancer.ingress", ingress);
         if assigned(&new) != assigned(service) {

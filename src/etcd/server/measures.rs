@@ -14,7 +14,7 @@ use wire::etcdserverpb::InternalRaftRequest;
 use crate::metrics::{Cell, Histogram, counter, doubling, gauge, histogram};
 
 /// The process-wide metrics.
-pub(crate) struct Measures {
+pub(crate) struct Metrics {
     pub(crate) wal_fsync: Histogram,
     pub(crate) wal_write: Histogram,
     pub(crate) wal_write_bytes: Cell,
@@ -48,12 +48,12 @@ pub(crate) struct Measures {
 }
 
 /// Returns the metrics, registering them on first use.
-pub(crate) fn measures() -> &'static Measures {
-    static MEASURES: OnceLock<Measures> = OnceLock::new();
-    MEASURES.get_or_init(Measures::new)
+pub(crate) fn measures() -> &'static Metrics {
+    static METRICS: OnceLock<Metrics> = OnceLock::new();
+    METRICS.get_or_init(Metrics::new)
 }
 
-impl Measures {
+impl Metrics {
     fn new() -> Self {
         let count = |name, help| counter(name, help, &[]);
         let level = |name, help| gauge(name, help, &[]);
@@ -317,16 +317,16 @@ pub(crate) fn timed<T>(histogram: &Histogram, work: impl FnOnce() -> T) -> T {
 }
 
 /// A guard that increments a gauge until it is dropped.
-pub(crate) struct While(Cell);
+pub(crate) struct GaugeGuard(Cell);
 
-impl While {
+impl GaugeGuard {
     pub(crate) fn new(cell: &Cell) -> Self {
         cell.add(1);
         Self(cell.clone())
     }
 }
 
-impl Drop for While {
+impl Drop for GaugeGuard {
     fn drop(&mut self) {
         self.0.dec();
     }

@@ -200,7 +200,7 @@ pub struct Overrides {
 
 /// The cluster, user and namespace that a command uses.
 #[derive(Debug, Clone, Default)]
-pub struct Chosen {
+pub struct ResolvedContext {
     /// The cluster's body; empty when there is none.
     pub cluster: Map<String, Value>,
     /// The user's body; empty when there is none.
@@ -217,7 +217,7 @@ pub struct Chosen {
 ///
 /// # Errors
 /// An override, or the context, names an entry that does not exist.
-pub fn choose(config: &Value, overrides: &Overrides) -> Result<Chosen, KubeconfigError> {
+pub fn choose(config: &Value, overrides: &Overrides) -> Result<ResolvedContext, KubeconfigError> {
     let named = if overrides.context.is_empty() {
         config["current-context"].as_str().unwrap_or_default()
     } else {
@@ -252,7 +252,7 @@ pub fn choose(config: &Value, overrides: &Overrides) -> Result<Chosen, Kubeconfi
         return Err(KubeconfigError::NoUser(user_name));
     }
     let namespace = field("namespace", &overrides.namespace);
-    Ok(Chosen {
+    Ok(ResolvedContext {
         cluster: cluster.unwrap_or_default(),
         user: user.unwrap_or_default(),
         user_name,

@@ -276,11 +276,11 @@ impl Resource {
             .map(|shape| crate::defaults::zero(&shape))
             .unwrap_or_default();
         blank["metadata"] = serde_json::Map::new().into();
-        self.typed(&blank)
+        self.with_type_meta(&blank)
     }
 
     /// A copy of `object` with `apiVersion` and `kind`, which the items of a list lack.
-    pub fn typed(&self, object: &Value) -> Value {
+    pub fn with_type_meta(&self, object: &Value) -> Value {
         let mut object = object.clone();
         set(&mut object, "apiVersion", self.api_version().into());
         set(&mut object, "kind", self.kind.as_str().into());

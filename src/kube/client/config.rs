@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-use kube_api::kubeconfig::{self, Chosen, Overrides};
+use kube_api::kubeconfig::{self, Overrides, ResolvedContext};
 use net::Dialer;
 use net::tls::{self, ClientConfig, Roots, Trust};
 use serde_json::{Map, Value};
@@ -46,7 +46,7 @@ impl Config {
 
     /// Like [`Config::new`], for a kubeconfig's context. Reads the files that it names. As in
     /// kubectl, the default server is `http://localhost:8080`.
-    pub fn from_context(context: &Chosen, agent: &str) -> Result<Self> {
+    pub fn from_context(context: &ResolvedContext, agent: &str) -> Result<Self> {
         let server = field(&context.cluster, "server").unwrap_or("http://localhost:8080");
         let (secure, address, base_path) = parse_server(server)?;
         let mut dialer = Dialer::tcp(&address, None);
@@ -115,8 +115,8 @@ impl Config {
         };
         let token = format!("{ACCOUNT}/token");
         tls::read_file(Path::new(&token)).map_err(Error::Config)?;
-        let mut context = Chosen::default();
-        let Chosen { cluster, user, .. } = &mut context;
+        let mut context = ResolvedContext::default();
+        let ResolvedContext { cluster, user, .. } = &mut context;
         cluster.insert("server".into(), format!("https://{host}:{port}").into());
         cluster.insert(
             "certificate-authority".into(),
@@ -126,7 +126,7 @@ impl Config {
         Self::long_running(&context, agent)
     }
 
-    fn long_running(context: &Chosen, agent: &str) -> Result<Self> {
+    fn long_running(context: &ResolvedContext, agent: &str) -> Result<Self> {
         let mut config = Self::from_context(context, agent)?;
         config.http2 = true;
         config.dialer.timeout = Duration::from_secs(5);
@@ -168,7 +168,7 @@ fn parse_server(server: &str) -> Result<(bool, String, &str)> {
     Ok((secure, address, path.trim_end_matches('/')))
 }
 
-fn tls_config(Chosen { cluster, user, .. }: &Chosen) -> Result<ClientConfig> {
+fn tls_config(ResolvedContext { cluster, user, .. }: &ResolvedContext) -> Result<ClientConfig> {
     let authority = material(cluster, "certificate-authority")?;
     let trust = if cluster.get("insecure-skip-tls-verify") == Some(&Value::Bool(true)) {
         Trust::Any

@@ -15,7 +15,7 @@ use crate::{Change, Client};
 type Handler = Box<dyn Fn(Option<&Value>, Option<&Value>) + Send + Sync>;
 
 /// The objects of one kind by `namespace/name`.
-pub struct Store {
+pub struct Informer {
     /// The kind.
     pub resource: Arc<Resource>,
     query: String,
@@ -29,10 +29,10 @@ pub struct Store {
 /// How many vanished objects are remembered.
 const TOMBSTONES: usize = 512;
 
-impl Store {
+impl Informer {
     /// An empty store; `query` narrows list and watch (`fieldSelector=…`).
-    pub fn new(resource: &Arc<Resource>, query: &str) -> Arc<Store> {
-        Arc::new(Store {
+    pub fn new(resource: &Arc<Resource>, query: &str) -> Arc<Informer> {
+        Arc::new(Informer {
             resource: Arc::clone(resource),
             query: query.to_string(),
             items: RwLock::new(BTreeMap::new()),
@@ -207,7 +207,7 @@ mod tests {
 
     #[test]
     fn a_slow_writer_does_not_undo_a_newer_event() {
-        let store = Store::new(&kube_api::resources::PODS, "");
+        let store = Informer::new(&kube_api::resources::PODS, "");
         let pod =
             |version| serde_json::json!({"metadata": {"name": "p", "resourceVersion": version}});
         std::thread::scope(|scope| {
@@ -224,7 +224,7 @@ mod tests {
     #[test]
     fn only_a_list_goes_back_in_time() {
         let pod = |version: &str| serde_json::json!({"metadata": {"name": "a", "uid": "1", "resourceVersion": version}});
-        let store = Store::new(&kube_api::resources::PODS, "");
+        let store = Informer::new(&kube_api::resources::PODS, "");
         let held = || store.get("a").as_deref().cloned();
         store.observe(&pod("10"));
         store.advance(pod("9"), false);

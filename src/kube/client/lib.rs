@@ -19,7 +19,7 @@ pub use client::{APPLY_PATCH, Client, JSON_PATCH, MERGE_PATCH, STRATEGIC_PATCH};
 pub use config::Config;
 pub use error::{Error, Result};
 pub use events::{EventSink, Recorder};
-pub use informer::Store;
+pub use informer::Informer;
 pub use lines::Lines;
 pub use queue::{Queue, work};
 pub use views::{Node, Phase, Pod};

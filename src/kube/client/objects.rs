@@ -49,7 +49,7 @@ impl Client {
         namespace: &str,
         object: Value,
     ) -> Result<Value> {
-        let object = resource.typed(&object);
+        let object = resource.with_type_meta(&object);
         self.post_path(&resource.path(namespace, ""), &object).await
     }
 

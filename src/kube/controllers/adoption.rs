@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use kube_api::object::{self, at, list, text};
 use kube_api::selector::LabelSelector;
-use kube_client::{Result, Store};
+use kube_client::{Informer, Result};
 use serde_json::{Value, json};
 
 use super::{Shared, owned_by, owner};
@@ -17,8 +17,8 @@ pub const JOB_FINALIZER: &str = "batch.kubernetes.io/job-tracking";
 /// satisfy `counts` are considered.
 pub(super) async fn claim(
     shared: &Shared,
-    sets: &Store,
-    all: &Store,
+    sets: &Informer,
+    all: &Informer,
     set: &Value,
     counts: &(dyn Fn(&Value) -> bool + Sync),
 ) -> Result<Vec<Arc<Value>>> {
@@ -58,7 +58,7 @@ pub(super) async fn claim(
 }
 
 /// False once an owner's deletion has begun, which can happen during a sync.
-pub(super) fn is_live(sets: &Store, set: &Value) -> bool {
+pub(super) fn is_live(sets: &Informer, set: &Value) -> bool {
     sets.get(&object::key(set))
         .is_some_and(|now| object::uid(&now) == object::uid(set) && !object::deleting(&now))
 }
@@ -66,7 +66,7 @@ pub(super) fn is_live(sets: &Store, set: &Value) -> bool {
 /// Patches a child's metadata and returns the result; `None` if the child is gone.
 pub(super) async fn patch(
     shared: &Shared,
-    all: &Store,
+    all: &Informer,
     child: &Value,
     mut metadata: Value,
 ) -> Result<Option<Value>> {

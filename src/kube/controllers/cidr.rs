@@ -75,7 +75,7 @@ async fn assign(shared: &Shared, range: Range, name: &str) -> Result<()> {
         .find(|part| !taken.contains(&part.as_str()));
     let Some(part) = free else {
         let events = shared.events.of("cidrAllocator");
-        let node = nodes.resource.typed(&node);
+        let node = nodes.resource.with_type_meta(&node);
         events.normal(
             &node,
             "CIDRNotAvailable",

@@ -5,18 +5,18 @@ use std::sync::Arc;
 
 use kube_api::object;
 use kube_api::resources::Resource;
-use kube_client::{Client, Store};
+use kube_client::{Client, Informer};
 use parking_lot::Mutex;
 use serde_json::Value;
 use tokio::task::AbortHandle;
 
-type Handler = Box<dyn Fn(&Arc<Store>) + Send>;
+type Handler = Box<dyn Fn(&Arc<Informer>) + Send>;
 
 /// The custom kinds, each in its preferred version.
 #[derive(Default)]
 pub struct CustomKinds {
     /// By the name of the definition.
-    informers: Mutex<BTreeMap<String, (Arc<Store>, AbortHandle)>>,
+    informers: Mutex<BTreeMap<String, (Arc<Informer>, AbortHandle)>>,
     /// Kinds whose definition was deleted. Their objects may still have dependents.
     deleted: Mutex<BTreeMap<String, Arc<Resource>>>,
     handlers: Mutex<Vec<Handler>>,
@@ -24,7 +24,7 @@ pub struct CustomKinds {
 
 impl CustomKinds {
     /// Keeps an informer running for each kind in `definitions`.
-    pub fn follow(self: &Arc<Self>, definitions: &Store, client: Client) {
+    pub fn follow(self: &Arc<Self>, definitions: &Informer, client: Client) {
         let kinds = Arc::clone(self);
         definitions.on_change(move |old, new| {
             if let Some(definition) = new.or(old) {
@@ -46,7 +46,7 @@ impl CustomKinds {
         self.deleted.lock().remove(name);
         let old = informers.remove(name);
         if let Some(resource) = wanted {
-            let store = Store::new(&Arc::new(resource), "");
+            let store = Informer::new(&Arc::new(resource), "");
             self.handlers
                 .lock()
                 .iter()
@@ -67,11 +67,11 @@ impl CustomKinds {
     }
 
     /// Calls `handler` with each new informer, before it runs. It must not call [`Self::stores`].
-    pub fn on_new(&self, handler: impl Fn(&Arc<Store>) + Send + 'static) {
+    pub fn on_new(&self, handler: impl Fn(&Arc<Informer>) + Send + 'static) {
         self.handlers.lock().push(Box::new(handler));
     }
 
-    pub fn stores(&self) -> Vec<Arc<Store>> {
+    pub fn stores(&self) -> Vec<Arc<Informer>> {
         self.informers
             .lock()
             .values()

@@ -66,7 +66,10 @@ async fn sync(deployment: &mut Workload) -> Result<()> {
     sets.sort_by_cached_key(|set| {
         ["metadata.creationTimestamp", "metadata.name"].map(|path| text(set, path).to_owned())
     });
-    let sets: Vec<Value> = sets.iter().map(|set| REPLICA_SETS.typed(set)).collect();
+    let sets: Vec<Value> = sets
+        .iter()
+        .map(|set| REPLICA_SETS.with_type_meta(set))
+        .collect();
     if object::deleting(&deployment.object) {
         let new = find_new(&deployment.object, &sets);
         return write_status(deployment, &sets, new, None).await;
@@ -130,7 +133,7 @@ async fn roll(deployment: &Workload, mut sets: Vec<Value>) -> Result<()> {
             "NewReplicaSetCreated",
             format!("Created new replica set \"{}\"", object::name(&created)),
         ));
-        sets.push(REPLICA_SETS.typed(&created));
+        sets.push(REPLICA_SETS.with_type_meta(&created));
         new = Some(sets.len() - 1);
     }
     let Some(index) = new else { return Ok(()) };
@@ -423,7 +426,10 @@ async fn write_status(
         .shared
         .store(&DEPLOYMENTS)
         .get(&object::key(&deployment.object));
-    let current = latest.map_or_else(|| deployment.object.clone(), |d| DEPLOYMENTS.typed(&d));
+    let current = latest.map_or_else(
+        || deployment.object.clone(),
+        |d| DEPLOYMENTS.with_type_meta(&d),
+    );
     let status = status_of(&current, &deployment.object, sets, new, progress);
     if *at(&current, "status") == status {
         return Ok(());

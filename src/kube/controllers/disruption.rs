@@ -89,7 +89,7 @@ async fn sync(shared: &Shared, key: &str) -> Result<bool> {
     let awaited = map(&status, "disruptedPods").is_some_and(|pods| !pods.is_empty());
     if at(&budget, "status") != &status {
         if chosen.is_empty() {
-            let budget = budgets.resource.typed(&budget);
+            let budget = budgets.resource.with_type_meta(&budget);
             shared
                 .events
                 .normal(&budget, "NoPods", "No matching pods found");

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use kube_api::object::{self, at, int, list, set, text};
 use kube_api::resources::{ENDPOINTS, PODS, SERVICES};
 use kube_api::selector::LabelSelector;
-use kube_client::{Pod, Queue, Result, Store, work};
+use kube_client::{Informer, Pod, Queue, Result, work};
 use serde_json::{Value, json};
 
 use super::Shared;
@@ -42,7 +42,7 @@ pub fn start(shared: &Arc<Shared>) {
     });
 }
 
-fn enqueue_changes(store: &Store, queue: &Arc<Queue>) {
+fn enqueue_changes(store: &Informer, queue: &Arc<Queue>) {
     let queue = Arc::clone(queue);
     store.on_change(move |old, new| {
         if let Some(object) = new.or(old) {
@@ -160,7 +160,7 @@ fn push(object: &mut Value, field: &str, item: Value) {
 }
 
 /// Creates an object, or updates it if it has a UID.
-async fn write(shared: &Shared, store: &Store, new: &Value) -> Result<()> {
+async fn write(shared: &Shared, store: &Informer, new: &Value) -> Result<()> {
     let (client, kind) = (&shared.client, &store.resource);
     let written = match object::uid(new) {
         "" => {
@@ -176,7 +176,7 @@ async fn write(shared: &Shared, store: &Store, new: &Value) -> Result<()> {
     }
 }
 
-async fn delete(shared: &Shared, store: &Store, old: &Value) -> Result<()> {
+async fn delete(shared: &Shared, store: &Informer, old: &Value) -> Result<()> {
     let (namespace, name, uid) = (object::namespace(old), object::name(old), object::uid(old));
     match shared
         .client

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use kube_api::object::{self, flag, list, text};
 use kube_api::resources::{self, Resource};
-use kube_client::{Queue, Result, Store, work};
+use kube_client::{Informer, Queue, Result, work};
 use serde_json::{Value, json};
 
 use super::Shared;
@@ -19,7 +19,7 @@ static COLLECTED: LazyLock<Vec<Arc<Resource>>> = LazyLock::new(|| {
     kinds
 });
 
-fn stores(shared: &Shared) -> Vec<Arc<Store>> {
+fn stores(shared: &Shared) -> Vec<Arc<Informer>> {
     COLLECTED
         .iter()
         .map(|kind| shared.store(kind))
@@ -43,7 +43,7 @@ pub fn start(shared: &Arc<Shared>) {
     });
 }
 
-fn watch(shared: &Arc<Shared>, queue: &Arc<Queue>, store: &Store) {
+fn watch(shared: &Arc<Shared>, queue: &Arc<Queue>, store: &Informer) {
     let (shared, queue, kind) = (
         Arc::clone(shared),
         Arc::clone(queue),
@@ -89,7 +89,7 @@ fn locate(shared: &Shared, object: &Value, owner: &Value) -> Option<(Arc<Resourc
 }
 
 /// The informer of a kind such as `deployments.apps`; `None` if it isn't collected.
-fn store_of(shared: &Shared, kind: &str) -> Option<Arc<Store>> {
+fn store_of(shared: &Shared, kind: &str) -> Option<Arc<Informer>> {
     match COLLECTED.iter().find(|one| one.qualified() == kind) {
         Some(builtin) => Some(shared.store(builtin)),
         None => shared
@@ -101,7 +101,7 @@ fn store_of(shared: &Shared, kind: &str) -> Option<Arc<Store>> {
 }
 
 /// The objects of a store that name `owner` as theirs.
-fn dependents(store: &Store, owner: &Value) -> Vec<Arc<Value>> {
+fn dependents(store: &Informer, owner: &Value) -> Vec<Arc<Value>> {
     let uid = object::uid(owner);
     let candidates = match object::namespace(owner) {
         "" => store.all(),
@@ -180,7 +180,7 @@ async fn owner_lives(shared: &Shared, object: &Value, owner: &Value) -> Result<b
 }
 
 /// Deletes an object if none of its owners exists.
-async fn collect(shared: &Shared, store: &Store, object: &Value) -> Result<()> {
+async fn collect(shared: &Shared, store: &Informer, object: &Value) -> Result<()> {
     let owners = list(object, "metadata.ownerReferences");
     if owners.is_empty() {
         return Ok(());
@@ -224,7 +224,12 @@ async fn collect(shared: &Shared, store: &Store, object: &Value) -> Result<()> {
     }
 }
 
-async fn drop_finalizer(shared: &Shared, store: &Store, object: &Value, name: &str) -> Result<()> {
+async fn drop_finalizer(
+    shared: &Shared,
+    store: &Informer,
+    object: &Value,
+    name: &str,
+) -> Result<()> {
     let finalizers: Vec<&Value> = list(object, "metadata.finalizers")
         .iter()
         .filter(|f| *f != name)
@@ -247,7 +252,7 @@ async fn drop_finalizer(shared: &Shared, store: &Store, object: &Value, name: &s
 }
 
 /// Orphans the dependents, then removes the owner's finalizer.
-async fn orphan(shared: &Shared, store: &Store, owner: &Value) -> Result<()> {
+async fn orphan(shared: &Shared, store: &Informer, owner: &Value) -> Result<()> {
     let uid = object::uid(owner);
     for other in &stores(shared) {
         for item in dependents(other, owner) {
@@ -282,7 +287,7 @@ async fn foreground(
     shared: &Shared,
     queue: &Arc<Queue>,
     item: &str,
-    store: &Store,
+    store: &Informer,
     owner: &Value,
 ) -> Result<()> {
     let uid = object::uid(owner);

@@ -12,7 +12,7 @@ use component::token::Tokens;
 use kube_api::flags::{Flags, Kind, Table};
 use kube_api::object::{self, text};
 use kube_api::resources::Resource;
-use kube_client::{Client, Queue, Recorder, Store};
+use kube_client::{Client, Informer, Queue, Recorder};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::sync::watch;
@@ -197,7 +197,7 @@ struct Shared {
     accounts: Arc<[(&'static str, Client)]>,
     events: Recorder,
     settings: Arc<Settings>,
-    stores: Arc<Mutex<Vec<Arc<Store>>>>,
+    stores: Arc<Mutex<Vec<Arc<Informer>>>>,
     custom: Arc<custom::CustomKinds>,
     /// Set once all controllers have added their handlers; informers wait for it.
     started: watch::Sender<bool>,
@@ -230,14 +230,14 @@ impl Shared {
         });
     }
 
-    /// The shared informer of a kind, created on first use. It is empty until [`Store::synced`]
+    /// The shared informer of a kind, created on first use. It is empty until [`Informer::synced`]
     /// returns.
-    fn store(&self, resource: &Arc<Resource>) -> Arc<Store> {
+    fn store(&self, resource: &Arc<Resource>) -> Arc<Informer> {
         let mut stores = self.stores.lock();
         if let Some(store) = stores.iter().find(|store| store.resource == *resource) {
             return Arc::clone(store);
         }
-        let store = Store::new(resource, "");
+        let store = Informer::new(resource, "");
         stores.push(Arc::clone(&store));
         let run = Arc::clone(&store).run(self.manager.clone());
         let mut started = self.started.subscribe();

@@ -9,7 +9,7 @@ use component::now;
 use kube_api::object::{self, at, condition, flag, list, set, text};
 use kube_api::placement::tolerates;
 use kube_api::resources;
-use kube_client::{Pod, Queue, Recorder, Result, Store, work};
+use kube_client::{Informer, Pod, Queue, Recorder, Result, work};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
@@ -28,9 +28,9 @@ struct Heartbeat {
 struct Controller {
     shared: Arc<Shared>,
     events: Recorder,
-    nodes: Arc<Store>,
-    pods: Arc<Store>,
-    leases: Arc<Store>,
+    nodes: Arc<Informer>,
+    pods: Arc<Informer>,
+    leases: Arc<Informer>,
     heartbeats: Mutex<HashMap<String, Heartbeat>>,
     /// By Pod UID, since when it has tolerated a taint that has no `timeAdded`.
     tolerating_since: Mutex<HashMap<String, i64>>,
@@ -123,7 +123,7 @@ impl Controller {
         let name = object::name(node);
         let message = format!("Node {name} event: {verb} Node {name} {preposition} Controller");
         self.events
-            .normal(&self.nodes.resource.typed(node), reason, message);
+            .normal(&self.nodes.resource.with_type_meta(node), reason, message);
     }
 
     /// Records a heartbeat. Returns true if the node had been overdue.
@@ -297,7 +297,7 @@ impl Controller {
             return Ok(());
         }
         let name = object::name(node);
-        let typed = self.nodes.resource.typed(node);
+        let typed = self.nodes.resource.with_type_meta(node);
         self.events.normal(
             &typed,
             "NodeNotReady",
@@ -325,7 +325,7 @@ impl Controller {
                 .await;
             match written {
                 Ok(_) => {
-                    let pod = self.pods.resource.typed(&pod);
+                    let pod = self.pods.resource.with_type_meta(&pod);
                     self.events
                         .warning(&pod, "NodeNotReady", "Node is not ready");
                 }
@@ -392,7 +392,7 @@ impl Controller {
     }
 
     async fn go(&self, pod: &Value) -> Result<()> {
-        let typed = self.pods.resource.typed(pod);
+        let typed = self.pods.resource.with_type_meta(pod);
         let events = self.shared.events.of("taint-eviction-controller");
         events.normal(
             &typed,

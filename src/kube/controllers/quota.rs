@@ -12,7 +12,7 @@ use kube_api::pod_resources::{self, Amounts, read};
 use kube_api::quantity::Quantity;
 use kube_api::quota;
 use kube_api::resources::{RESOURCE_QUOTAS, Registry, Resource};
-use kube_client::{Queue, Result, Store, work};
+use kube_client::{Informer, Queue, Result, work};
 use parking_lot::Mutex;
 use serde_json::Value;
 
@@ -132,7 +132,7 @@ impl Controller {
         used
     }
 
-    fn watch(&self, kind: &Arc<Resource>) -> Arc<Store> {
+    fn watch(&self, kind: &Arc<Resource>) -> Arc<Informer> {
         let store = self.shared.store(kind);
         if self.watched.lock().insert(kind.qualified()) {
             recount_on_change(&store, &self.queue);
@@ -141,7 +141,7 @@ impl Controller {
     }
 }
 
-fn recount_on_change(store: &Store, queue: &Arc<Queue>) {
+fn recount_on_change(store: &Informer, queue: &Arc<Queue>) {
     let (wake, kind) = (Arc::clone(queue), Arc::clone(&store.resource));
     let share = move |item: &Value| {
         (

@@ -154,7 +154,7 @@ async fn maintain(set: &Workload, ordinal: i64, pod: &Value) -> Result<()> {
     if stays && pending {
         create_claims(set, pod).await?;
     }
-    let mut pod = PODS.typed(pod);
+    let mut pod = PODS.with_type_meta(pod);
     let mut changed = false;
     for claim in existing_claims(set, &pod) {
         if let Some(claim) = replica::with_retention(&set.object, &pod, stays, &claim) {

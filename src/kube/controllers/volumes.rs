@@ -7,7 +7,7 @@ use std::sync::Arc;
 use kube_api::object::{self, text};
 use kube_api::resources::{PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, STORAGE_CLASSES};
 use kube_api::volumes::claim_names;
-use kube_client::{Queue, Recorder, Result, Store, work};
+use kube_client::{Informer, Queue, Recorder, Result, work};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
@@ -24,10 +24,10 @@ const BOUND_BY_CONTROLLER: &str = "pv.kubernetes.io/bound-by-controller";
 
 struct Binder {
     shared: Arc<Shared>,
-    volumes: Arc<Store>,
-    claims: Arc<Store>,
-    classes: Arc<Store>,
-    pods: Arc<Store>,
+    volumes: Arc<Informer>,
+    claims: Arc<Informer>,
+    classes: Arc<Informer>,
+    pods: Arc<Informer>,
     events: Recorder,
     /// The events already recorded for pending claims, by UID and message.
     told: Mutex<HashSet<(String, String)>>,
@@ -131,7 +131,7 @@ impl Binder {
     }
 
     /// Updates an object or its subresource, unless nothing has changed. Returns the result.
-    async fn write(&self, store: &Store, old: &Value, new: Value, sub: &str) -> Result<Value> {
+    async fn write(&self, store: &Informer, old: &Value, new: Value, sub: &str) -> Result<Value> {
         if new == *old {
             return Ok(new);
         }

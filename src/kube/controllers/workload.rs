@@ -9,7 +9,7 @@ use futures_util::future::BoxFuture;
 use kube_api::object::{self, at, int, text};
 use kube_api::resources::{PODS, Resource};
 use kube_api::selector::LabelSelector;
-use kube_client::{Error, Queue, Recorder, Result, Store};
+use kube_client::{Error, Informer, Queue, Recorder, Result};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
@@ -32,7 +32,7 @@ pub struct Workload<M = ()> {
     /// What the controller keeps between syncs; the default at first.
     pub memory: M,
     events: Recorder,
-    store: Arc<Store>,
+    store: Arc<Informer>,
     queue: Arc<Queue>,
     /// Dropping these cancels them, so each sync replaces the timers of the previous one.
     timers: JoinSet<()>,
@@ -72,7 +72,7 @@ pub fn start<M: Default + PartialEq + Send + 'static>(
             let previous = previous.filter(|old| object::uid(&old.object) == object::uid(&object));
             let mut workload = Workload {
                 shared: Arc::clone(shared),
-                object: store.resource.typed(&object),
+                object: store.resource.with_type_meta(&object),
                 now: component::now(),
                 memory: previous.map(|old| old.memory).unwrap_or_default(),
                 events: shared.events.of(name),
@@ -93,7 +93,7 @@ pub fn start<M: Default + PartialEq + Send + 'static>(
     queue
 }
 
-fn watch(queue: &Arc<Queue>, owners: &Arc<Store>, children: &[Arc<Store>]) {
+fn watch(queue: &Arc<Queue>, owners: &Arc<Informer>, children: &[Arc<Informer>]) {
     let wake = Arc::clone(queue);
     owners.on_change(move |old, new| {
         if let Some(owner) = new.or(old) {
@@ -111,7 +111,7 @@ fn watch(queue: &Arc<Queue>, owners: &Arc<Store>, children: &[Arc<Store>]) {
 }
 
 /// Queues a child's controller, or those that could adopt it.
-fn wake_owners(queue: &Queue, owners: &Store, child: &Value) {
+fn wake_owners(queue: &Queue, owners: &Informer, child: &Value) {
     let namespace = object::namespace(child);
     if let Some(owner) = object::controller_of(child) {
         if text(owner, "kind") == owners.resource.kind {

@@ -4,7 +4,7 @@ use crate::client::Client;
 use crate::error::{Outcome, fail};
 use crate::files;
 use crate::flags::Flags;
-use kube_api::kubeconfig::{self, Chosen, Overrides};
+use kube_api::kubeconfig::{self, Overrides, ResolvedContext};
 use kube_api::resources::Registry;
 use serde_json::Value;
 use std::cell::OnceCell;
@@ -17,7 +17,7 @@ pub struct Cx {
     /// Its flags and arguments.
     pub flags: Flags,
     client: OnceCell<Client>,
-    chosen: OnceCell<Chosen>,
+    chosen: OnceCell<ResolvedContext>,
     /// The server's kinds, once `discovery::discover` has asked for them.
     pub discovered: OnceCell<Registry>,
 }
@@ -49,7 +49,7 @@ impl Cx {
         self.flags.bool(name)
     }
 
-    fn chosen(&self) -> Outcome<&Chosen> {
+    fn chosen(&self) -> Outcome<&ResolvedContext> {
         if let Some(chosen) = self.chosen.get() {
             return Ok(chosen);
         }
@@ -75,7 +75,7 @@ impl Cx {
         Ok(self.chosen.get_or_init(|| chosen))
     }
 
-    fn override_cluster(&self, chosen: &mut Chosen) {
+    fn override_cluster(&self, chosen: &mut ResolvedContext) {
         for (flag, field) in [
             ("server", "server"),
             ("certificate-authority", "certificate-authority"),
@@ -97,7 +97,7 @@ impl Cx {
         }
     }
 
-    fn override_user(&self, chosen: &mut Chosen) {
+    fn override_user(&self, chosen: &mut ResolvedContext) {
         for field in [
             "token",
             "username",
@@ -187,7 +187,7 @@ impl Cx {
 }
 
 /// Falls back to the service account's credentials inside a Pod without a kubeconfig.
-fn in_cluster(chosen: &mut Chosen) {
+fn in_cluster(chosen: &mut ResolvedContext) {
     if chosen.cluster.contains_key("server") {
         return;
     }

@@ -13,7 +13,7 @@ use component::now;
 use kube_api::flags::{Flags, Kind, Table};
 use kube_api::object::{self, at, text};
 use kube_api::resources;
-use kube_client::{Client, Node, Pod, Queue, Recorder, Result, Store, work};
+use kube_client::{Client, Informer, Node, Pod, Queue, Recorder, Result, work};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
@@ -57,11 +57,11 @@ const FLAGS: Table = Table {
 struct Scheduler {
     client: Client,
     events: Recorder,
-    pods: Arc<Store>,
-    nodes: Arc<Store>,
-    claims: Arc<Store>,
-    classes: Arc<Store>,
-    volumes: Arc<Store>,
+    pods: Arc<Informer>,
+    nodes: Arc<Informer>,
+    claims: Arc<Informer>,
+    classes: Arc<Informer>,
+    volumes: Arc<Informer>,
     /// Assumed Pods, which are bound but not yet confirmed by the watch, and their nodes.
     assumed: Mutex<HashMap<String, String>>,
     queue: Arc<Queue>,
@@ -88,11 +88,11 @@ async fn schedule(flags: Flags) -> std::result::Result<(), String> {
     let scheduler = Arc::new(Scheduler {
         events: Recorder::start(client.clone(), NAME),
         client,
-        pods: Store::new(&resources::PODS, ""),
-        nodes: Store::new(&resources::NODES, ""),
-        claims: Store::new(&resources::PERSISTENT_VOLUME_CLAIMS, ""),
-        classes: Store::new(&resources::STORAGE_CLASSES, ""),
-        volumes: Store::new(&resources::PERSISTENT_VOLUMES, ""),
+        pods: Informer::new(&resources::PODS, ""),
+        nodes: Informer::new(&resources::NODES, ""),
+        claims: Informer::new(&resources::PERSISTENT_VOLUME_CLAIMS, ""),
+        classes: Informer::new(&resources::STORAGE_CLASSES, ""),
+        volumes: Informer::new(&resources::PERSISTENT_VOLUMES, ""),
         assumed: Mutex::new(HashMap::new()),
         queue: Queue::new(),
     });
@@ -217,7 +217,7 @@ impl Scheduler {
         if self.assumed.lock().contains_key(key) {
             return Ok(());
         }
-        let pod = self.pods.resource.typed(&pod);
+        let pod = self.pods.resource.with_type_meta(&pod);
         let pod = Pod(&pod);
         let nodes = self.nodes.all();
         let nodes: Vec<_> = nodes.iter().map(|node| Node(node)).collect();

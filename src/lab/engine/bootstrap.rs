@@ -14,16 +14,16 @@ use lab_format::{
     Lab,
     model::{Network, Setup},
 };
-use sandbox::{Exec, Fabric};
+use sandbox::{Exec, Sandbox};
 
 use crate::{Error, Event, OnEvent, limits, provision};
 
 /// Waits until the external etcd members, the API servers and the nodes are up, and installs the
 /// add-ons.
-pub fn await_cluster(fabric: &Fabric, topology: &Topology, lab: &Lab) -> Result<(), Error> {
+pub fn await_cluster(sandbox: &Sandbox, topology: &Topology, lab: &Lab) -> Result<(), Error> {
     if let Some(first) = topology.members.first().filter(|_| lab.cluster.etcd > 0) {
         let members = Exec::bash(provision::AWAIT_ETCD);
-        finish(fabric, first, "starting etcd", &members)?;
+        finish(sandbox, first, "starting etcd", &members)?;
     }
     let Some(control_plane) = &topology.control_plane else {
         return Ok(());
@@ -57,7 +57,7 @@ pub fn await_cluster(fabric: &Fabric, topology: &Topology, lab: &Lab) -> Result<
         ],
         ..Exec::bash(provision::BOOTSTRAP)
     };
-    finish(fabric, control_plane, "starting the cluster", &bootstrap)?;
+    finish(sandbox, control_plane, "starting the cluster", &bootstrap)?;
     let workers = addresses(&cluster.worker_names());
     let node_ips: Vec<String> = control_planes
         .iter()
@@ -70,7 +70,7 @@ pub fn await_cluster(fabric: &Fabric, topology: &Topology, lab: &Lab) -> Result<
             ..Exec::bash(&step.script)
         };
         within(
-            fabric,
+            sandbox,
             control_plane,
             &step.name,
             &exec,
@@ -83,7 +83,7 @@ pub fn await_cluster(fabric: &Fabric, topology: &Topology, lab: &Lab) -> Result<
 
 /// Waits for the API server after a resume or a reboot. A timeout is not an error, because the
 /// student may be in the middle of a repair.
-pub fn await_api(fabric: &Fabric, node: &str, on_event: OnEvent<'_>) -> Result<(), Error> {
+pub fn await_api(sandbox: &Sandbox, node: &str, on_event: OnEvent<'_>) -> Result<(), Error> {
     const WAIT: &str = "export KUBECONFIG=/etc/kubernetes/super-admin.conf
         cd /etc/kubernetes/manifests 2>/dev/null || exit 0
         ls etcd.yaml kube-apiserver.yaml >/dev/null 2>&1 || exit 0
@@ -94,7 +94,7 @@ pub fn await_api(fabric: &Fabric, node: &str, on_event: OnEvent<'_>) -> Result<(
         done";
     // A healthy cluster responds within a second, so explain any longer wait.
     let (done, waiting) = mpsc::channel::<()>();
-    let mut wait = fabric.command(node, &Exec::bash(WAIT))?;
+    let mut wait = sandbox.command(node, &Exec::bash(WAIT))?;
     let output = thread::scope(|scope| {
         scope.spawn(move || {
             if waiting.recv_timeout(Duration::from_secs(2)) == Err(RecvTimeoutError::Timeout) {
@@ -115,7 +115,7 @@ pub fn await_api(fabric: &Fabric, node: &str, on_event: OnEvent<'_>) -> Result<(
 /// # Errors
 /// It failed or timed out.
 pub fn set_up(
-    fabric: &Fabric,
+    sandbox: &Sandbox,
     setup: &Setup,
     step: &str,
     env: Vec<(String, String)>,
@@ -124,7 +124,7 @@ pub fn set_up(
         env,
         ..Exec::bash(&setup.run)
     };
-    within(fabric, &setup.node, step, &exec, "", setup.seconds)?;
+    within(sandbox, &setup.node, step, &exec, "", setup.seconds)?;
     if let Some(until) = &setup.until {
         let wait = Exec::new([
             "kubectl",
@@ -135,14 +135,14 @@ pub fn set_up(
             &until.object,
         ]);
         let step = format!("waiting for {} after {step}", until.object);
-        finish(fabric, &setup.node, &step, &wait)?;
+        finish(sandbox, &setup.node, &step, &wait)?;
     }
     Ok(())
 }
 
 /// Runs one of kubedrill's own setup commands, with the default timeout.
-fn finish(fabric: &Fabric, node: &str, step: &str, exec: &Exec) -> Result<(), Error> {
-    within(fabric, node, step, exec, "", SECONDS)
+fn finish(sandbox: &Sandbox, node: &str, step: &str, exec: &Exec) -> Result<(), Error> {
+    within(sandbox, node, step, exec, "", SECONDS)
 }
 
 /// The default timeout: more than any built-in step takes on a busy machine.
@@ -153,7 +153,7 @@ const QUOTED_BYTES: u64 = 16 << 10;
 
 /// Runs a setup command, and kills it after `seconds`.
 fn within(
-    fabric: &Fabric,
+    sandbox: &Sandbox,
     node: &str,
     step: &str,
     exec: &Exec,
@@ -172,7 +172,7 @@ fn within(
         .write_all(input.as_bytes())
         .and_then(|()| stdin.rewind())
         .map_err(trouble)?;
-    let mut child = fabric
+    let mut child = sandbox
         .command(node, exec)?
         .stdin(stdin)
         .stdout(printed.try_clone().map_err(trouble)?)

@@ -1,14 +1,14 @@
 //! What follows when a learner or a script reboots a node, or switches it off.
 
-use sandbox::{Boot, Fabric, NodeState};
+use sandbox::{Boot, NodeState, Sandbox};
 
 use crate::{Error, Event, NodeChange, OnEvent, RunningLab, bootstrap::await_api};
 
 /// The current runs of all nodes that are up.
-pub fn boots(fabric: &Fabric) -> Result<Vec<Boot>, Error> {
+pub fn boots(sandbox: &Sandbox) -> Result<Vec<Boot>, Error> {
     let mut boots = Vec::new();
-    for node in fabric.nodes() {
-        boots.extend(fabric.boot(&node)?);
+    for node in sandbox.nodes() {
+        boots.extend(sandbox.boot(&node)?);
     }
     Ok(boots)
 }
@@ -16,18 +16,18 @@ pub fn boots(fabric: &Fabric) -> Result<Vec<Boot>, Error> {
 /// Call when a shell on `node` has ended, with the [`boots`] from before it started. If a shutdown
 /// ended it, reports that, waits, and returns the node's new state.
 pub fn follow(
-    fabric: &Fabric,
+    sandbox: &Sandbox,
     boots: &[Boot],
     node: &str,
     on_event: OnEvent<'_>,
 ) -> Option<NodeState> {
     let boot = boots.iter().find(|boot| boot.node == node)?;
-    if !boot.is_over() || !fabric.is_running() {
+    if !boot.is_over() || !sandbox.is_running() {
         return None;
     }
     on_event(Event::Node(node.into(), NodeChange::ShuttingDown));
     // This fails if the whole lab is being stopped.
-    let state = fabric.await_shutdown(boot).ok()?;
+    let state = sandbox.await_shutdown(boot).ok()?;
     let change = match state {
         NodeState::Up => NodeChange::Rebooting,
         NodeState::Down => NodeChange::SwitchedOff,
@@ -44,12 +44,12 @@ pub fn reopens(
     on_event: OnEvent<'_>,
 ) -> Result<bool, Error> {
     let node = running_lab.lab.home_node();
-    match follow(&running_lab.fabric, boots, node, on_event) {
+    match follow(&running_lab.sandbox, boots, node, on_event) {
         None => return Ok(false),
         Some(NodeState::Up) => {}
         Some(NodeState::Down) => {
             on_event(Event::Node(node.into(), NodeChange::SwitchingOn));
-            running_lab.fabric.reboot(node)?;
+            running_lab.sandbox.reboot(node)?;
         }
     }
     settle(running_lab, boots, on_event)?;
@@ -67,9 +67,9 @@ pub fn settle(
     let control_planes = running_lab.lab.cluster.control_plane_names();
     for boot in boots.iter().filter(|boot| boot.is_over()) {
         // If the whole lab has stopped, the grader says so.
-        let state = running_lab.fabric.await_shutdown(boot).ok();
+        let state = running_lab.sandbox.await_shutdown(boot).ok();
         if state == Some(NodeState::Up) && control_planes.contains(&boot.node) {
-            await_api(&running_lab.fabric, &boot.node, on_event)?;
+            await_api(&running_lab.sandbox, &boot.node, on_event)?;
         }
     }
     Ok(())

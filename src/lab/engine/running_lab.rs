@@ -11,7 +11,7 @@ use std::{
 
 use grade::{Baseline, Report, runner::Topology};
 use lab_format::{Lab, keep};
-use sandbox::{Exec, Fabric, FabricSpec};
+use sandbox::{Exec, Sandbox, SandboxSpec};
 use time::OffsetDateTime;
 
 use crate::{
@@ -30,7 +30,7 @@ use crate::{
 pub struct RunningLab {
     pub lab: Lab,
     pub session: Session,
-    pub fabric: Fabric,
+    pub sandbox: Sandbox,
     /// How long it took until every node was Ready.
     pub ready_after: Duration,
     /// How long the whole start took, including setup and faults.
@@ -118,35 +118,35 @@ impl RunningLab {
         };
         session.create(&record)?;
         let spec = provision::nodes(&lab, &session, &record.engine, OffsetDateTime::now_utc())?;
-        save(&session.grader_dir().join("fabric.json"), &spec)?;
+        save(&session.grader_dir().join("sandbox.json"), &spec)?;
         let topology = topology(&spec, &lab);
         let reach = |step| {
             tracing::debug!(lab = %lab.id, lab.seed, ?step, elapsed = ?begun.elapsed(), "starting");
             on_event(Event::Starting(step));
         };
         reach(StartStep::Nodes);
-        let fabric = boot(&spec, &session)?;
+        let sandbox = boot(&spec, &session)?;
         reach(StartStep::Cluster);
-        await_cluster(&fabric, &topology, &lab)?;
+        await_cluster(&sandbox, &topology, &lab)?;
         let ready_after = begun.elapsed();
         for (at, setup) in lab.setup.iter().enumerate() {
             let (number, total) = (at + 1, lab.setup.len());
             reach(StartStep::Setup { number, total });
             let step = format!("step {number} of {total} of the lab's setup");
-            set_up(&fabric, setup, &step, environment(&lab))?;
+            set_up(&sandbox, setup, &step, environment(&lab))?;
         }
         reach(StartStep::Baseline);
-        let baseline = grade::record_baseline(&fabric, &session.grader_dir(), &topology)?;
+        let baseline = grade::record_baseline(&sandbox, &session.grader_dir(), &topology)?;
         save(&session.grader_dir().join("facts.json"), &baseline)?;
         reach(StartStep::Faults);
         let now = OffsetDateTime::now_utc().unix_timestamp();
-        faults::inject(&fabric, &lab.faults, now)?;
+        faults::inject(&sandbox, &lab.faults, now)?;
         record.ready = true;
         session.save(&record)?;
         Ok(Self {
             lab,
             session,
-            fabric,
+            sandbox,
             ready_after,
             took: begun.elapsed(),
             since: Instant::now(),
@@ -177,23 +177,23 @@ impl RunningLab {
             return Err(Error::Usage(message));
         }
         session.require_no_links()?;
-        let mut spec: FabricSpec = load(&session.grader_dir().join("fabric.json"))?;
+        let mut spec: SandboxSpec = load(&session.grader_dir().join("sandbox.json"))?;
         provision::rebind(&mut spec, &session);
         let baseline: Baseline = load(&session.grader_dir().join("facts.json"))?;
         let topology = topology(&spec, &lab);
-        // If the supervisor was killed, its fabric may still be shutting down.
-        if let Some(leftover) = Fabric::attach(&session.fabric_dir())? {
+        // If the supervisor was killed, its sandbox may still be shutting down.
+        if let Some(leftover) = Sandbox::attach(&session.sandbox_dir())? {
             leftover.stop()?;
         }
-        let fabric = boot(&spec, &session)?;
+        let sandbox = boot(&spec, &session)?;
         if let Some(node) = &topology.control_plane {
-            await_api(&fabric, node, on_event)?;
+            await_api(&sandbox, node, on_event)?;
         }
         let ready_after = begun.elapsed();
         Ok(Self {
             lab,
             session,
-            fabric,
+            sandbox,
             ready_after,
             took: ready_after,
             since: Instant::now(),
@@ -224,7 +224,7 @@ impl RunningLab {
             })
             .collect();
         let mut report = grade::grade(
-            &self.fabric,
+            &self.sandbox,
             &self.session.grader_dir(),
             &self.topology,
             &self.baseline,
@@ -318,7 +318,7 @@ impl RunningLab {
 
 impl Drop for RunningLab {
     fn drop(&mut self) {
-        if let Err(error) = self.fabric.stop() {
+        if let Err(error) = self.sandbox.stop() {
             tracing::error!(%error, "could not stop the nodes");
         }
     }
@@ -355,7 +355,7 @@ fn progress(record: &Record) -> Progress {
 }
 
 /// Boots the nodes. They mount the image store, which the user may not have yet, or may have deleted.
-fn boot(spec: &FabricSpec, session: &Session) -> Result<Fabric, Error> {
+fn boot(spec: &SandboxSpec, session: &Session) -> Result<Sandbox, Error> {
     // These paths may come from saved state, and nodes can read what they lead to.
     for (_, path) in spec.nodes.iter().flat_map(|node| &node.binaries) {
         let is_program =
@@ -375,7 +375,7 @@ fn boot(spec: &FabricSpec, session: &Session) -> Result<Fabric, Error> {
             path,
             source: std::io::Error::other(error),
         })?;
-    Ok(Fabric::start(spec)?)
+    Ok(Sandbox::start(spec)?)
 }
 
 fn environment(lab: &Lab) -> Vec<(String, String)> {
@@ -385,7 +385,7 @@ fn environment(lab: &Lab) -> Vec<(String, String)> {
         .collect()
 }
 
-fn topology(spec: &FabricSpec, lab: &Lab) -> Topology {
+fn topology(spec: &SandboxSpec, lab: &Lab) -> Topology {
     let addresses: BTreeMap<String, Ipv4Addr> = spec
         .nodes
         .iter()

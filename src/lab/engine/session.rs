@@ -5,7 +5,7 @@
 //!   .kubedrill-session   marks the directory as created by kubedrill
 //!   session.json   a `Record`
 //!   lock           held by the kubedrill that runs the lab
-//!   fabric/        the nodes' trees; owned by the sandbox
+//!   sandbox/       the nodes' trees
 //!   lab/           bound into every node: the socket behind `check`, `task`, `hint`
 //!   grader/        certificates and facts that no node sees
 //! ```
@@ -268,8 +268,8 @@ impl Session {
     }
 
     /// The nodes' file systems.
-    pub fn fabric_dir(&self) -> PathBuf {
-        self.dir.join("fabric")
+    pub fn sandbox_dir(&self) -> PathBuf {
+        self.dir.join("sandbox")
     }
 
     /// Bind-mounted into every node.

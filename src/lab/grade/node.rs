@@ -7,13 +7,13 @@ use std::{
     path::Path,
 };
 
-use sandbox::Fabric;
+use sandbox::Sandbox;
 
 use crate::verdict::Outcome;
 
 /// One node, seen from outside.
 pub struct Node<'a> {
-    pub fabric: &'a Fabric,
+    pub sandbox: &'a Sandbox,
     pub name: &'a str,
 }
 
@@ -40,7 +40,7 @@ impl Node<'_> {
     /// # Errors
     /// "Could not check" if the grader can't access it.
     pub fn entry(&self, path: &str) -> Result<Entry, Outcome> {
-        let file = match self.fabric.open_in_node(self.name, Path::new(path)) {
+        let file = match self.sandbox.open_in_node(self.name, Path::new(path)) {
             Ok(file) => file,
             Err(error) if is_missing(&error) => {
                 return Ok(Entry::Missing);
@@ -64,7 +64,7 @@ impl Node<'_> {
     /// # Errors
     /// "Could not check" if the grader can't access it.
     pub fn list(&self, path: &str) -> Result<Vec<String>, Outcome> {
-        let dir = match self.fabric.open_in_node(self.name, Path::new(path)) {
+        let dir = match self.sandbox.open_in_node(self.name, Path::new(path)) {
             Ok(dir) => dir,
             Err(error) if is_missing(&error) => return Ok(Vec::new()),
             Err(error) => return Err(self.cannot_check(path, error.to_string())),
@@ -88,13 +88,13 @@ impl Node<'_> {
     /// "Could not check" if the grader can't access it.
     pub fn owner(&self, path: &str) -> Result<Option<u32>, Outcome> {
         use std::os::unix::fs::MetadataExt;
-        let metadata = match self.fabric.open_in_node(self.name, Path::new(path)) {
+        let metadata = match self.sandbox.open_in_node(self.name, Path::new(path)) {
             Ok(file) => file.metadata(),
             Err(error) if is_missing(&error) => return Ok(None),
             Err(error) => Err(error),
         };
         let metadata = metadata.map_err(|error| self.cannot_check(path, error.to_string()))?;
-        match self.fabric.user_in_node(metadata.uid()) {
+        match self.sandbox.user_in_node(metadata.uid()) {
             Ok(Some(uid)) => Ok(Some(uid)),
             Ok(None) => Err(self.cannot_check(path, "its owner is not a user in the lab".into())),
             Err(error) => Err(self.cannot_check(path, error.to_string())),
@@ -107,7 +107,7 @@ impl Node<'_> {
         let (Some(parent), Some(name)) = (path.parent(), path.file_name()) else {
             return false;
         };
-        let Ok(parent) = self.fabric.open_in_node(self.name, parent) else {
+        let Ok(parent) = self.sandbox.open_in_node(self.name, parent) else {
             return false;
         };
         let handle = format!("/proc/self/fd/{}", parent.as_raw_fd());

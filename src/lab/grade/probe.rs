@@ -81,7 +81,7 @@ impl ProbeContext<'_> {
     /// Every node of the lab.
     pub fn nodes(&self) -> impl Iterator<Item = Node<'_>> {
         self.addresses.keys().map(|name| Node {
-            fabric: self.node.fabric,
+            sandbox: self.node.sandbox,
             name,
         })
     }

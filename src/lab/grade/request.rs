@@ -35,8 +35,8 @@ pub struct Baseline {
 /// The input of the grader process.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct GradeRequest {
-    /// The fabric's directory.
-    pub fabric_dir: PathBuf,
+    /// The sandbox's directory.
+    pub sandbox_dir: PathBuf,
     /// The grader's certificates. They are passed along because the process may run as a host user
     /// who can't read the files.
     pub certificates: Certificates,

@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use sandbox::{Exec, Fabric};
+use sandbox::{Exec, Sandbox};
 use serde::{Deserialize, Serialize};
 
 /// How much of a command's output is kept.
@@ -32,8 +32,8 @@ pub enum Ran {
 const SANDBOX_TROUBLE: i32 = 125;
 
 /// Runs `exec` on a node, and kills it after `seconds`.
-pub fn on_node(fabric: &Fabric, node: &str, exec: &Exec, seconds: u32) -> Ran {
-    let child = fabric
+pub fn on_node(sandbox: &Sandbox, node: &str, exec: &Exec, seconds: u32) -> Ran {
+    let child = sandbox
         .command(node, exec)
         .map_err(|error| error.to_string())
         .and_then(|mut command| {

@@ -10,7 +10,7 @@ use std::{
 };
 
 use lab_format::{Lab, model::Check};
-use sandbox::Fabric;
+use sandbox::Sandbox;
 
 use crate::{
     probes,
@@ -58,11 +58,11 @@ pub struct Topology {
 /// # Errors
 /// etcd or the API server is unreachable.
 pub fn record_baseline(
-    fabric: &Fabric,
+    sandbox: &Sandbox,
     grader_dir: &Path,
     topology: &Topology,
 ) -> Result<Baseline, GradeError> {
-    match send(fabric, grader_dir, topology, None, Vec::new(), &|_| ())? {
+    match send(sandbox, grader_dir, topology, None, Vec::new(), &|_| ())? {
         Answer::Baseline(baseline) => Ok(baseline),
         Answer::Trouble(reason) => Err(GradeError::Trouble(reason)),
         _ => Err(GradeError::Trouble(
@@ -77,7 +77,7 @@ pub fn record_baseline(
 /// # Errors
 /// The grader process failed. Individual checks that could not be made are in the report.
 pub fn grade(
-    fabric: &Fabric,
+    sandbox: &Sandbox,
     grader_dir: &Path,
     topology: &Topology,
     baseline: &Baseline,
@@ -91,7 +91,7 @@ pub fn grade(
         .flat_map(|task| task.checks.clone())
         .collect();
     let baseline = Some(baseline.clone());
-    let mut outcomes = match send(fabric, grader_dir, topology, baseline, checks, looking)? {
+    let mut outcomes = match send(sandbox, grader_dir, topology, baseline, checks, looking)? {
         Answer::Outcomes(outcomes) => outcomes.into_iter(),
         Answer::Trouble(reason) => return Err(GradeError::Trouble(reason)),
         _ => return Err(GradeError::Trouble("the grader returned no results".into())),
@@ -169,7 +169,7 @@ fn report(lab: &Lab, tasks: Vec<TaskReport>) -> Report {
 }
 
 fn send(
-    fabric: &Fabric,
+    sandbox: &Sandbox,
     grader_dir: &Path,
     topology: &Topology,
     baseline: Option<Baseline>,
@@ -183,7 +183,7 @@ fn send(
         certificates.insert(name.to_owned(), text);
     }
     let assignment = GradeRequest {
-        fabric_dir: fabric.session_dir().to_owned(),
+        sandbox_dir: sandbox.session_dir().to_owned(),
         certificates,
         addresses: topology.addresses.clone(),
         control_plane: topology.control_plane.clone(),
@@ -194,7 +194,7 @@ fn send(
             .map(|check| {
                 looking(&check.name);
                 let (exec, seconds) = probes::command_for(check)?;
-                Some(run::on_node(fabric, &check.node, &exec, seconds))
+                Some(run::on_node(sandbox, &check.node, &exec, seconds))
             })
             .collect(),
         checks,
@@ -202,7 +202,7 @@ fn send(
     // This path works even if a new build has replaced the executable.
     let mut command = Command::new("/proc/self/exe");
     command.arg(APPLET);
-    let mut child = fabric
+    let mut child = sandbox
         .enter_network(&command)?
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())

@@ -8,7 +8,7 @@ use std::{
     process::ExitCode,
 };
 
-use sandbox::Fabric;
+use sandbox::Sandbox;
 
 use crate::{
     live::{Api, Etcd, Found, Identity},
@@ -41,8 +41,8 @@ fn read_assignment() -> Result<GradeRequest, String> {
 }
 
 fn look(assignment: &GradeRequest) -> Answer {
-    let fabric = match Fabric::attach(&assignment.fabric_dir) {
-        Ok(Some(fabric)) => fabric,
+    let sandbox = match Sandbox::attach(&assignment.sandbox_dir) {
+        Ok(Some(sandbox)) => sandbox,
         Ok(None) => return Answer::Trouble("the lab is not running".into()),
         Err(error) => return Answer::Trouble(error.to_string()),
     };
@@ -50,7 +50,7 @@ fn look(assignment: &GradeRequest) -> Answer {
         .enable_all()
         .build();
     match runtime {
-        Ok(runtime) => runtime.block_on(answer(assignment, &fabric)),
+        Ok(runtime) => runtime.block_on(answer(assignment, &sandbox)),
         Err(error) => Answer::Trouble(error.to_string()),
     }
 }
@@ -65,7 +65,7 @@ fn tell_looking(check: usize) {
 }
 
 /// Records the initial state, or runs the checks.
-async fn answer(assignment: &GradeRequest, fabric: &Fabric) -> Answer {
+async fn answer(assignment: &GradeRequest, sandbox: &Sandbox) -> Answer {
     let control_plane = assignment
         .control_plane
         .as_ref()
@@ -78,7 +78,7 @@ async fn answer(assignment: &GradeRequest, fabric: &Fabric) -> Answer {
         Err(reason) => return Answer::Trouble(reason),
     };
     let Some(baseline) = &assignment.baseline else {
-        return match current_baseline(assignment, fabric, &etcd, &api).await {
+        return match current_baseline(assignment, sandbox, &etcd, &api).await {
             Ok(baseline) => Answer::Baseline(baseline),
             Err(reason) => Answer::Trouble(reason),
         };
@@ -89,7 +89,7 @@ async fn answer(assignment: &GradeRequest, fabric: &Fabric) -> Answer {
         tell_looking(at);
         let context = ProbeContext {
             node: Node {
-                fabric,
+                sandbox,
                 name: &check.node,
             },
             addresses: &assignment.addresses,
@@ -132,7 +132,7 @@ async fn furthest_on(assignment: &GradeRequest, etcd: &Etcd) -> Result<Option<Id
 
 async fn current_baseline(
     assignment: &GradeRequest,
-    fabric: &Fabric,
+    sandbox: &Sandbox,
     etcd: &Etcd,
     api: &Api,
 ) -> Result<Baseline, String> {
@@ -164,7 +164,7 @@ async fn current_baseline(
         };
     }
     for name in assignment.addresses.keys() {
-        let node = Node { fabric, name };
+        let node = Node { sandbox, name };
         baseline.manifests.extend(probes::manifest::all(&node));
     }
     Ok(baseline)

@@ -19,7 +19,7 @@ use crate::{
     node::Known,
     pods::Pods,
     state,
-    status::Push,
+    status::StatusUpdate,
     worker::{Handle, Report},
 };
 
@@ -49,7 +49,7 @@ impl Entry {
 pub struct Kubelet {
     context: Arc<Context>,
     reports: mpsc::UnboundedSender<Report>,
-    statuses: mpsc::UnboundedSender<Push>,
+    statuses: mpsc::UnboundedSender<StatusUpdate>,
     node: watch::Receiver<Known>,
     published: Pods,
     /// By UID; a static Pod's is its hash.
@@ -285,7 +285,7 @@ impl Kubelet {
             && !is_back
             && (entry.is_stopped || !entry.status.is_null())
         {
-            let _ = self.statuses.send(Push {
+            let _ = self.statuses.send(StatusUpdate {
                 path: path(subject),
                 uid: object::uid(subject).into(),
                 status: entry.status().clone(),

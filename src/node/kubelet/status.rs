@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
 /// A pending status update.
-pub struct Push {
+pub struct StatusUpdate {
     /// `/api/v1/namespaces/<ns>/pods/<name>`.
     pub path: String,
     pub uid: String,
@@ -18,8 +18,8 @@ pub struct Push {
 }
 
 /// Pushes until the sender is gone.
-pub async fn run(client: Client, mut pushes: mpsc::UnboundedReceiver<Push>) {
-    let mut queue: VecDeque<Push> = VecDeque::new();
+pub async fn run(client: Client, mut pushes: mpsc::UnboundedReceiver<StatusUpdate>) {
+    let mut queue: VecDeque<StatusUpdate> = VecDeque::new();
     loop {
         if queue.is_empty() {
             queue.extend(pushes.recv().await);
@@ -52,7 +52,7 @@ pub async fn run(client: Client, mut pushes: mpsc::UnboundedReceiver<Push>) {
     }
 }
 
-async fn write(client: &Client, push: &Push) -> kube_client::Result<()> {
+async fn write(client: &Client, push: &StatusUpdate) -> kube_client::Result<()> {
     let pod = client.get_path(&push.path).await?;
     if object::uid(&pod) != push.uid {
         return Ok(());

@@ -3,13 +3,13 @@
 use std::{io, net::Ipv4Addr, sync::Arc};
 
 use kube_api::resources::Resource;
-use kube_client::{Client, Store};
+use kube_client::{Client, Informer};
 use tokio::sync::Notify;
 
 /// A group of informers.
 pub struct Watcher {
     client: Client,
-    stores: Vec<Arc<Store>>,
+    stores: Vec<Arc<Informer>>,
     changed: Arc<Notify>,
 }
 
@@ -23,8 +23,8 @@ impl Watcher {
     }
 
     /// Starts an informer. `query` may be empty.
-    pub fn watch(&mut self, kind: &Arc<Resource>, query: &str) -> Arc<Store> {
-        let (store, changed) = (Store::new(kind, query), Arc::clone(&self.changed));
+    pub fn watch(&mut self, kind: &Arc<Resource>, query: &str) -> Arc<Informer> {
+        let (store, changed) = (Informer::new(kind, query), Arc::clone(&self.changed));
         store.on_change(move |_, _| changed.notify_one());
         tokio::spawn(Arc::clone(&store).run(self.client.clone()));
         self.stores.push(Arc::clone(&store));

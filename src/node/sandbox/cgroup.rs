@@ -1,8 +1,8 @@
 //! A cgroup for each node, where systemd delegates cgroup v2 (systemd.resource-control(5)).
 //!
 //! ```text
-//! kubedrill-PID.scope/    the root of the fabric's cgroup namespace
-//!   fabric/               the supervisor and the fabric's PID 1
+//! kubedrill-PID.scope/    the root of the sandbox's cgroup namespace
+//!   sandbox/               the supervisor and the sandbox's PID 1
 //!   NODE-BOOT/            the node's /sys/fs/cgroup
 //!     init.scope/         its init and units; each container gets a sibling
 //! ```
@@ -108,7 +108,7 @@ pub(crate) fn hand_over(scope: &Path, child: i32, (uid, gid): (u32, u32)) -> Res
     }
     fs::write(scope.join("cgroup.max.depth"), "8")
         .and_then(|()| fs::write(scope.join("cgroup.max.descendants"), "4096"))
-        .and_then(|()| subdivide(scope, "fabric", &[0, child]))
+        .and_then(|()| subdivide(scope, "sandbox", &[0, child]))
         .with_context(what)
 }
 
@@ -144,7 +144,7 @@ fn subdivide(dir: &Path, leaf: &str, pids: &[i32]) -> std::io::Result<()> {
 
 /// Keeps nodes from mounting a cgroup hierarchy, through which they could reach the cgroup that
 /// kubedrill was started in. Mounting one takes a cgroup namespace of their own, and a limit in the
-/// fabric's user namespace binds all that are nested in it.
+/// sandbox's user namespace binds all that are nested in it.
 pub(crate) fn forbid_namespaces() -> Result<()> {
     fs::write("/proc/sys/user/max_cgroup_namespaces", "0").context("forbid cgroup namespaces")
 }

@@ -24,7 +24,7 @@ pub enum Error {
     #[error("{0}")]
     Child(String),
 
-    /// A fabric is already running in this session directory.
+    /// A sandbox is already running in this session directory.
     #[error(
         "the lab in {} is already running (process {pid}); stop it first, or attach to it",
         dir.display()
@@ -36,7 +36,7 @@ pub enum Error {
         pid: i32,
     },
 
-    /// The fabric is gone: it was stopped, or its processes were killed.
+    /// The sandbox is gone: it was stopped, or its processes were killed.
     #[error("the lab in {} is not running", .0.display())]
     NotRunning(PathBuf),
 
@@ -76,7 +76,7 @@ pub enum Error {
     Unit(String),
 }
 
-/// Why the host can't run a fabric. Each message says how to fix it.
+/// Why the host can't run a sandbox. Each message says how to fix it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Preflight {

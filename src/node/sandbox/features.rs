@@ -41,7 +41,7 @@ pub fn check_kernel_features() -> Result<(), Preflight> {
 pub fn print_missing_features(others: fn() -> Vec<&'static str>) -> ExitCode {
     let namespaces = CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWPID | CloneFlags::CLONE_NEWNET;
     let outcome = in_user_namespace(namespaces, || {
-        crate::fabric::mount_trial_file_systems()?;
+        crate::lifecycle::mount_trial_file_systems()?;
         let own = missing().map_err(|error| ("prepare the trial", error.to_string()))?;
         for option in own.into_iter().chain(others()) {
             println!("CONFIG_{option}");

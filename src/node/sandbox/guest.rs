@@ -25,7 +25,7 @@ pub use crate::node::EXIT_REBOOT;
 pub use crate::paths::{PROGRAM, SHUTDOWN_MARKER, SSH_KEY};
 pub use crate::sys::{ignore_signals, read_proc, receive_fds, reset_signals, send_fds, start_time};
 
-/// Tells the fabric that the node has booted. Only its init may call this.
+/// Tells the sandbox that the node has booted. Only its init may call this.
 pub fn report_ready() {
     static REPORTED: Once = Once::new();
     REPORTED.call_once(|| {

@@ -33,7 +33,7 @@ enum Writer {
     Helpers(PathBuf, PathBuf),
 }
 
-/// The map of a fabric's user namespace.
+/// The map of a sandbox's user namespace.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct IdMap {
     uids: Vec<Range>,

@@ -1,6 +1,6 @@
 //! Rootless machines built from Linux namespaces.
 //!
-//! A [`Fabric`] is a user namespace with its own network. Each of its nodes has mount, PID, UTS,
+//! A [`Sandbox`] is a user namespace with its own network. Each of its nodes has mount, PID, UTS,
 //! IPC and network namespaces, and a root file system that shares the host's `/usr`. Inside a node,
 //! [`container::Container`] runs a process in its own mount namespace. A node's init and tools
 //! are other crates, which use [`guest`].
@@ -12,9 +12,9 @@ mod cgroup;
 mod confine;
 mod enter;
 mod error;
-mod fabric;
 mod features;
 mod ids;
+mod lifecycle;
 mod netlink;
 mod node;
 mod paths;
@@ -35,22 +35,22 @@ use std::process::ExitCode;
 
 pub use cgroup::probe_cgroups;
 pub use error::{Error, Preflight, Result};
-pub use fabric::{
-    Boot, Fabric, Holder, NetworkView, NodeProcess, NodeState, maps_users, preflight,
+pub use features::{check_kernel_features, print_missing_features};
+pub use lifecycle::{
+    Boot, Holder, NetworkView, NodeProcess, NodeState, Sandbox, maps_users, preflight,
     remove_session,
 };
-pub use features::{check_kernel_features, print_missing_features};
 pub use netlink::{add_host_address, delete_route, remove_host_address, replace_route};
 pub use node::EnableUnit;
-pub use spec::{Account, Directory, Exec, FabricSpec, File, HostBind, NodeSpec, Subnet};
+pub use spec::{Account, Directory, Exec, File, HostBind, NodeSpec, SandboxSpec, Subnet};
 pub use terminal_filter::TerminalFilter;
 pub use window::{columns, window_size};
 
-/// Runs the internal command `args[0]`, with which kubedrill re-executes itself: `sandbox-fabric`,
+/// Runs the internal command `args[0]`, with which kubedrill re-executes itself: `sandbox-supervisor`,
 /// `sandbox-enter` or `sandbox-container`. Must be called before any thread is spawned.
 pub fn run_internal(args: Vec<OsString>, enable_unit: EnableUnit) -> ExitCode {
     match args.first().and_then(|word| word.to_str()) {
-        Some("sandbox-fabric") => fabric::run_supervisor(enable_unit),
+        Some("sandbox-supervisor") => lifecycle::run_supervisor(enable_unit),
         Some("sandbox-enter") => run_enter(&args),
         Some("sandbox-container") => container::run_shim(&args),
         _ => {
@@ -63,7 +63,7 @@ pub fn run_internal(args: Vec<OsString>, enable_unit: EnableUnit) -> ExitCode {
 /// The applet `sandbox-enter`.
 fn run_enter(args: &[OsString]) -> ExitCode {
     let outcome = match args.get(1).and_then(|word| word.to_str()) {
-        Some("try") => return fabric::trial(),
+        Some("try") => return lifecycle::trial(),
         Some("remove") if args.len() == 3 => {
             return remove::remove_inside(Path::new(&args[2]));
         }

@@ -1,4 +1,4 @@
-//! Specifications of a fabric and its nodes: plain data, no IO.
+//! Specifications of a sandbox and its nodes: plain data, no IO.
 
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
@@ -12,7 +12,7 @@ use crate::error::{Error, Result};
 pub struct Subnet {
     /// Any address of the network; its host bits are ignored.
     pub address: Ipv4Addr,
-    /// The prefix length; 1 to 30 for a fabric.
+    /// The prefix length; 1 to 30 for a sandbox.
     pub prefix: u8,
 }
 
@@ -31,7 +31,7 @@ impl Subnet {
         Ipv4Addr::from((u32::from(self.address) & self.mask()).saturating_add(n))
     }
 
-    /// The fabric's bridge, and every node's default route: the first address.
+    /// The sandbox's bridge, and every node's default route: the first address.
     pub fn gateway(&self) -> Ipv4Addr {
         self.host(1)
     }
@@ -66,7 +66,7 @@ impl Default for Subnet {
 
 /// A lab's machines and the network between them.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct FabricSpec {
+pub struct SandboxSpec {
     /// The session's directory on the host, created with mode 0700 if necessary. The nodes' files
     /// in it survive a stop and can be booted again.
     pub session_dir: PathBuf,
@@ -86,10 +86,10 @@ fn max_processes() -> u64 {
     16384
 }
 
-impl FabricSpec {
-    /// A fabric without nodes yet, with the default network and this program.
+impl SandboxSpec {
+    /// A sandbox without nodes yet, with the default network and this program.
     pub fn new(session_dir: impl Into<PathBuf>) -> Self {
-        FabricSpec {
+        SandboxSpec {
             session_dir: session_dir.into(),
             subnet: Subnet::default(),
             nodes: Vec::new(),
@@ -109,7 +109,7 @@ impl FabricSpec {
             ));
         }
         if self.nodes.is_empty() {
-            return wrong("a fabric needs at least one node".to_owned());
+            return wrong("a sandbox needs at least one node".to_owned());
         }
         for (index, node) in self.nodes.iter().enumerate() {
             if !is_host_name(&node.name) {
@@ -181,7 +181,7 @@ pub struct NodeSpec {
     /// Extra entries for `/etc/hosts`, which always lists all nodes.
     pub hosts: Vec<(Ipv4Addr, Vec<String>)>,
     /// Networks behind nodes, each with that node's address. A route via this node itself is added
-    /// on the fabric's bridge instead.
+    /// on the sandbox's bridge instead.
     #[serde(default)]
     pub routes: Vec<(Subnet, Ipv4Addr)>,
 }

@@ -123,7 +123,7 @@ fn a_reboot_ends_containers_and_keeps_their_records() {
     if !is_on_node() {
         let node = Node::boot(&|_| {});
         node.run_this_test();
-        node.fabric.reboot("node").expect("reboot");
+        node.sandbox.reboot("node").expect("reboot");
         return node.run_this_test();
     }
     let cri = Cri::start();

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use cri::method::*;
 use cri::v1::*;
 use prost::Message;
-use sandbox::{Exec, Fabric, FabricSpec, File, NodeSpec};
+use sandbox::{Exec, File, NodeSpec, Sandbox, SandboxSpec};
 
 pub const PATIENCE: Duration = Duration::from_secs(60);
 pub const SOCKET: &str = "/run/containerd/containerd.sock";
@@ -31,14 +31,14 @@ pub fn program() -> PathBuf {
 
 /// A node, seen from the host.
 pub struct Node {
-    pub fabric: Fabric,
+    pub sandbox: Sandbox,
     _dir: tempfile::TempDir,
 }
 
 impl Node {
     pub fn boot(adjust: &dyn Fn(&mut NodeSpec)) -> Node {
         let dir = tempfile::tempdir().expect("a directory");
-        let mut spec = FabricSpec::new(dir.path().join("session"));
+        let mut spec = SandboxSpec::new(dir.path().join("session"));
         spec.program = program();
         let mut node = NodeSpec::new("node", spec.subnet.host(150));
         node.applets = words(&["containerd", "systemctl", "journalctl"]);
@@ -54,7 +54,7 @@ impl Node {
         adjust(&mut node);
         spec.nodes.push(node);
         Node {
-            fabric: Fabric::start(&spec).expect("a fabric"),
+            sandbox: Sandbox::start(&spec).expect("a sandbox"),
             _dir: dir,
         }
     }
@@ -62,7 +62,7 @@ impl Node {
     /// The output of a script, which is also printed.
     pub fn bash(&self, script: &str) -> String {
         let mut command = self
-            .fabric
+            .sandbox
             .command("node", &Exec::bash(format!("exec 2>&1; {script}")))
             .expect("a command");
         let output = text(
@@ -92,8 +92,8 @@ impl Node {
 
 impl Drop for Node {
     fn drop(&mut self) {
-        let _ = self.fabric.stop();
-        let _ = sandbox::remove_session(self.fabric.session_dir());
+        let _ = self.sandbox.stop();
+        let _ = sandbox::remove_session(self.sandbox.session_dir());
     }
 }
 

@@ -18,7 +18,7 @@ use std::{
 use kube_api::resources::{NAMESPACES, NETWORK_POLICIES, PODS};
 use kube_client::Client;
 use nix::sched::{CloneFlags, CpuSet, sched_getcpu, sched_setaffinity, setns};
-use sandbox::{Fabric, NodeProcess};
+use sandbox::{NodeProcess, Sandbox};
 use serde_json::{Value, json};
 
 use super::{
@@ -27,8 +27,8 @@ use super::{
     specification::{Connection, Pod},
 };
 
-/// Set in the inner run, to the fabric's directory.
-const FABRIC: &str = "KUBEDRILL_TEST_FABRIC";
+/// Set in the inner run, to the sandbox's directory.
+const SANDBOX: &str = "KUBEDRILL_TEST_SANDBOX";
 const PATIENCE: Duration = Duration::from_secs(60);
 const NODES: [&str; 2] = ["controlplane", "node01"];
 const TCP_PORTS: [u16; 3] = [80, 81, 256];
@@ -50,28 +50,30 @@ const LAYOUT: [(&str, &str, u16, &str); 10] = [
 
 #[test]
 fn packets_arrive_as_the_specification_says() {
-    if let Some(dir) = env::var_os(FABRIC) {
-        let fabric = Fabric::attach(dir.as_ref())
+    if let Some(dir) = env::var_os(SANDBOX) {
+        let sandbox = Sandbox::attach(dir.as_ref())
             .expect("its state")
             .expect("it runs");
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
             .build();
-        return runtime.expect("a runtime").block_on(run_cases(&fabric));
+        return runtime.expect("a runtime").block_on(run_cases(&sandbox));
     }
     let lab = Lab::start("network = 'calico'");
     let mut inner = Command::new(env::current_exe().expect("this program"));
     inner.args(["packets_arrive_as_the_specification_says", "--nocapture"]);
-    let output = lab.on_router(inner.env(FABRIC, lab.fabric.session_dir()));
+    let output = lab.on_router(inner.env(SANDBOX, lab.sandbox.session_dir()));
     println!("{output}");
     assert!(output.contains(" probes dropped"));
 }
 
-async fn run_cases(fabric: &Fabric) {
-    let kubeconfig = fabric.node_root(NODES[0]).join("etc/kubernetes/admin.conf");
+async fn run_cases(sandbox: &Sandbox) {
+    let kubeconfig = sandbox
+        .node_root(NODES[0])
+        .join("etc/kubernetes/admin.conf");
     let client = Client::from_kubeconfig(&kubeconfig, "truth-table").expect("a client");
     let pods = create_pods(&client).await;
-    let mut wires = Wires::new(fabric, &pods);
+    let mut wires = Wires::new(sandbox, &pods);
     // The first paragraph has no policies, which also fills the ARP caches.
     let mut cases: Vec<String> = include_str!("policies.txt")
         .split("\n\n")
@@ -242,11 +244,11 @@ fn enter(namespace: &File) {
 }
 
 impl Wires {
-    fn new(fabric: &Fabric, pods: &[Pod]) -> Self {
+    fn new(sandbox: &Sandbox, pods: &[Pod]) -> Self {
         let mut cpus = CpuSet::new();
         cpus.set(sched_getcpu().expect("a CPU")).expect("a CPU");
         sched_setaffinity(nix::unistd::Pid::from_raw(0), &cpus).expect("an affinity");
-        let processes = NODES.map(|node| fabric.node_processes(node).expect("processes"));
+        let processes = NODES.map(|node| sandbox.node_processes(node).expect("processes"));
         let find = |processes: &[NodeProcess], argv: &[&str]| {
             processes
                 .iter()

@@ -41,9 +41,9 @@ fn read_once(store: &Store) {
     }
 }
 
-struct Bell(std::sync::mpsc::SyncSender<()>);
+struct Notifier(std::sync::mpsc::SyncSender<()>);
 
-impl crate::Wake for Bell {
+impl crate::Wake for Notifier {
     fn wake(&self) {
         // If the channel is full, a wake-up is already pending.
         let _ = self.0.try_send(());
@@ -52,8 +52,8 @@ impl crate::Wake for Bell {
 
 /// Follows key `a` from revision 2 up to `last` and checks that each revision comes once.
 fn follow(store: &Arc<Store>, last: i64, max: usize, pause: std::time::Duration) {
-    let (sender, bell) = std::sync::mpsc::sync_channel(1);
-    let stream = store.watch_stream(Arc::new(Bell(sender)));
+    let (sender, notifier) = std::sync::mpsc::sync_channel(1);
+    let stream = store.watch_stream(Arc::new(Notifier(sender)));
     let request = pb::WatchCreateRequest {
         key: "a".into(),
         start_revision: 2,
@@ -62,7 +62,8 @@ fn follow(store: &Arc<Store>, last: i64, max: usize, pause: std::time::Duration)
     stream.create(&request).unwrap();
     let mut next = 2;
     while next <= last {
-        bell.recv_timeout(std::time::Duration::from_secs(20))
+        notifier
+            .recv_timeout(std::time::Duration::from_secs(20))
             .unwrap_or_else(|_| panic!("no bell rings for revision {next}"));
         loop {
             let taken = stream.take(max).unwrap();

@@ -4,9 +4,9 @@ use super::*;
 use crate::{Error, Wake, WatchEvents, WatchStream};
 
 #[derive(Default)]
-struct Bell(AtomicUsize);
+struct Notifier(AtomicUsize);
 
-impl Wake for Bell {
+impl Wake for Notifier {
     fn wake(&self) {
         self.0.fetch_add(1, Ordering::Relaxed);
     }
@@ -21,9 +21,9 @@ fn watch(key: &str, end: &str, start_revision: i64) -> pb::WatchCreateRequest {
     }
 }
 
-fn stream(bench: &Bench) -> (WatchStream, Arc<Bell>) {
-    let bell = Arc::new(Bell::default());
-    (bench.store.watch_stream(bell.clone()), bell)
+fn stream(bench: &Bench) -> (WatchStream, Arc<Notifier>) {
+    let notifier = Arc::new(Notifier::default());
+    (bench.store.watch_stream(notifier.clone()), notifier)
 }
 
 /// Watch, revision and the events as text.
@@ -65,14 +65,14 @@ fn drain(stream: &WatchStream) -> Vec<String> {
 fn a_watch_sees_what_happens_after_it() {
     let bench = Bench::new();
     bench.put("a", "0");
-    let (stream, bell) = stream(&bench);
+    let (stream, notifier) = stream(&bench);
     assert_eq!(stream.create(&watch("a", "", 0)).unwrap(), (0, 2));
     assert_eq!(stream.create(&watch("a", "c", 0)).unwrap(), (1, 2));
     bench.put("a", "1");
     bench.put("b", "1");
     bench.put("c", "1");
     bench.delete("a", "z");
-    assert!(bell.0.load(Ordering::Relaxed) > 0);
+    assert!(notifier.0.load(Ordering::Relaxed) > 0);
     assert_eq!(
         drain(&stream),
         [
@@ -96,9 +96,9 @@ fn a_watch_from_the_past_catches_up_once() {
         bench.put("a", &n.to_string());
     }
     bench.delete("a", "");
-    let (stream, bell) = stream(&bench);
+    let (stream, notifier) = stream(&bench);
     stream.create(&watch("a", "", 5)).unwrap();
-    assert!(bell.0.load(Ordering::Relaxed) > 0, "it has something");
+    assert!(notifier.0.load(Ordering::Relaxed) > 0, "it has something");
     bench.put("a", "x");
     assert_eq!(drain(&stream), ["0@8 a=3:5 a=4:6 a-:7 a=x:8"]);
     bench.put("a", "y");

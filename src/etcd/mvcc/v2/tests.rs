@@ -14,9 +14,9 @@ const NOW: Nanos = 1_700_000_000_000_000_000;
 const SECOND: Nanos = 1_000_000_000;
 
 #[derive(Default)]
-struct Bell(AtomicUsize);
+struct Notifier(AtomicUsize);
 
-impl Wake for Bell {
+impl Wake for Notifier {
     fn wake(&self) {
         self.0.fetch_add(1, Ordering::Relaxed);
     }
@@ -185,8 +185,10 @@ fn what_expires_goes_when_the_log_says_how_late_it_is() {
 fn a_refresh_keeps_the_value_and_wakes_nobody() {
     let mut store = Store::default();
     store.set("/1/k", (false, "v"), until(10), NOW).unwrap();
-    let bell = Arc::new(Bell::default());
-    let watcher = store.watch("/1/k", false, false, 0, bell.clone()).unwrap();
+    let notifier = Arc::new(Notifier::default());
+    let watcher = store
+        .watch("/1/k", false, false, 0, notifier.clone())
+        .unwrap();
     let refresh = Expiry {
         refresh: true,
         ..until(30)
@@ -198,12 +200,14 @@ fn a_refresh_keeps_the_value_and_wakes_nobody() {
     );
     assert!(matches!(watcher.take(), Taken::Nothing));
     // Nor does the history tell of it.
-    let late = store.watch("/1/k", false, false, 2, bell.clone()).unwrap();
+    let late = store
+        .watch("/1/k", false, false, 2, notifier.clone())
+        .unwrap();
     assert!(matches!(late.take(), Taken::Nothing));
     set(&mut store, "/1/k", "w").unwrap();
     assert!(matches!(watcher.take(), Taken::Event(event) if event.index() == 3));
     assert!(matches!(watcher.take(), Taken::Ended));
-    assert_eq!(bell.0.load(Ordering::Relaxed), 2);
+    assert_eq!(notifier.0.load(Ordering::Relaxed), 2);
 }
 
 #[test]
@@ -221,7 +225,7 @@ fn watches_hear_of_what_they_watch() {
     for (path, recursive, changes, told) in table {
         let mut store = Store::default();
         let watcher = store
-            .watch(path, *recursive, true, 0, Arc::new(Bell::default()))
+            .watch(path, *recursive, true, 0, Arc::new(Notifier::default()))
             .unwrap();
         assert_eq!(store.current_stats().watchers, 1);
         for change in *changes {
@@ -244,7 +248,7 @@ fn watches_hear_of_what_they_watch() {
 fn a_watch_that_is_too_slow_ends() {
     let mut store = Store::default();
     let watcher = store
-        .watch("/1", true, true, 0, Arc::new(Bell::default()))
+        .watch("/1", true, true, 0, Arc::new(Notifier::default()))
         .unwrap();
     for n in 0..150 {
         set(&mut store, "/1/k", &n.to_string()).unwrap();
@@ -263,8 +267,9 @@ fn the_history_holds_a_thousand_events() {
     for n in 0..1500 {
         set(&mut store, "/1/k", &n.to_string()).unwrap();
     }
-    let watch =
-        |store: &Store, since| store.watch("/1/k", false, false, since, Arc::new(Bell::default()));
+    let watch = |store: &Store, since| {
+        store.watch("/1/k", false, false, since, Arc::new(Notifier::default()))
+    };
     assert_eq!(
         refused(watch(&store, 500).map(|_| ())),
         (
@@ -412,7 +417,7 @@ proptest! {
             prop_assert_eq!(&store.expiring, &expiring);
         }
         for index in 1..=store.index() {
-            let found = store.watch("/", true, false, index, Arc::new(Bell::default()));
+            let found = store.watch("/", true, false, index, Arc::new(Notifier::default()));
             let taken = found.map(|watcher| watcher.take());
             // A refresh is passed over, so that the event found may be a later one.
             prop_assert!(matches!(taken, Ok(Taken::Event(event)) if event.index() >= index)

@@ -20,4 +20,4 @@ pub use lines::translate;
 pub use logging::{Logging, logging};
 pub use options::{Discovery, Options};
 
-pub use parse::{Asked, EnvNote, Trouble, Values, command_line, environment};
+pub use parse::{Asked, EnvNote, ParseError, Values, command_line, environment};

@@ -148,26 +148,26 @@ fn check(flag: &Flag, value: &str) -> Result<(), String> {
 ///
 /// # Errors
 /// What Go's `flag` package prints on standard error before the usage (exit status 2), or, as
-/// [`Trouble::Stray`], the first positional argument.
-pub fn command_line(mut words: &[String]) -> Result<Asked, Trouble> {
+/// [`ParseError::Stray`], the first positional argument.
+pub fn command_line(mut words: &[String]) -> Result<Asked, ParseError> {
     let mut values = Values::default();
     let find = |name: &str| lines::find(name).map(|flag| (flag, go_kind(flag)));
     loop {
         match flag::next(&mut words, find) {
             Ok(Some((flag, setting))) => values
                 .set(flag, setting.text)
-                .map_err(|reason| Trouble::Usage(setting.invalid(&reason)))?,
+                .map_err(|reason| ParseError::Usage(setting.invalid(&reason)))?,
             Ok(None) if words.is_empty() => return Ok(Asked::Run(values)),
-            Ok(None) => return Err(Trouble::Stray(words[0].clone())),
+            Ok(None) => return Err(ParseError::Stray(words[0].clone())),
             Err(flag::Error::Undefined("help" | "h")) => return Ok(Asked::Help),
-            Err(error) => return Err(Trouble::Usage(error.to_string())),
+            Err(error) => return Err(ParseError::Usage(error.to_string())),
         }
     }
 }
 
 /// Why a command line can't be read.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Trouble {
+pub enum ParseError {
     /// Printed on standard error before the usage; exit status 2.
     Usage(String),
     /// A positional argument; exit status 1.

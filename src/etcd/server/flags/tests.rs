@@ -5,11 +5,11 @@ use std::{collections::BTreeMap, time::Duration};
 use super::*;
 use crate::server::{AutoCompaction, ClusterState};
 
-fn read(words: &[&str]) -> Result<Values, Trouble> {
+fn read(words: &[&str]) -> Result<Values, ParseError> {
     let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
     match command_line(&words)? {
         Asked::Run(values) => Ok(values),
-        Asked::Help => Err(Trouble::Usage("help".into())),
+        Asked::Help => Err(ParseError::Usage("help".into())),
     }
 }
 
@@ -33,7 +33,7 @@ fn every_default_is_valid() {
 
 #[test]
 fn words_are_read_as_go_reads_them() {
-    let usage = |text: &str| Err(Trouble::Usage(text.to_owned()));
+    let usage = |text: &str| Err(ParseError::Usage(text.to_owned()));
     assert_eq!(
         read(&["--nope"]),
         usage("flag provided but not defined: -nope")
@@ -58,7 +58,10 @@ fn words_are_read_as_go_reads_them() {
         read(&["--initial-cluster-state", "old"]),
         usage("invalid value \"old\" for flag -initial-cluster-state: invalid value")
     );
-    assert_eq!(read(&["--name", "a", "b"]), Err(Trouble::Stray("b".into())));
+    assert_eq!(
+        read(&["--name", "a", "b"]),
+        Err(ParseError::Stray("b".into()))
+    );
     let values = read(&[
         "-name=a",
         "--client-cert-auth",

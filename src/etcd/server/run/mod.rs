@@ -21,7 +21,7 @@ use signal_hook::{
 pub use daemon::notify_ready;
 
 use crate::{
-    flags::{self, Asked, EnvNote, Options, Trouble, Values},
+    flags::{self, Asked, EnvNote, Options, ParseError, Values},
     log::{self, Level},
 };
 
@@ -59,14 +59,14 @@ fn configure(args: &[String]) -> Configured {
             println!("{}", flags::help());
             return Configured::Done(ExitCode::SUCCESS);
         }
-        Err(Trouble::Usage(text)) => {
+        Err(ParseError::Usage(text)) => {
             eprintln!("{text}\n{}", flags::USAGE);
             return Configured::Done(ExitCode::from(2));
         }
-        Err(Trouble::Stray(word)) if etcd_line::since_3_6() => {
+        Err(ParseError::Stray(word)) if etcd_line::since_3_6() => {
             Err(format!("{word:?} is not a valid flag"))
         }
-        Err(Trouble::Stray(word)) => Err(format!("'{word}' is not a valid flag")),
+        Err(ParseError::Stray(word)) => Err(format!("'{word}' is not a valid flag")),
     };
     if let Ok(values) = &values
         && values.bool("version")

@@ -31,7 +31,7 @@ use super::{
 use crate::progress::Outcome;
 use crate::rt;
 use crate::{
-    measures::{Took, While, measures},
+    measures::{GaugeGuard, Took, measures},
     raft::{
         convert,
         disk::Job,
@@ -306,7 +306,7 @@ impl Applier {
         if metadata.index <= self.applied.index {
             return Ok(());
         }
-        let _in_progress = While::new(&measures().snapshot_in_progress);
+        let _in_progress = GaugeGuard::new(&measures().snapshot_in_progress);
         crate::info!("etcdserver/raft.go:287", "applied incoming Raft snapshot", "snapshot-index" => metadata.index);
         self.log_install("etcdserver/server.go:1304", "applying snapshot", &metadata);
         let trouble = |what: &str, error: &dyn std::fmt::Display| {

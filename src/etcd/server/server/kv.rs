@@ -18,7 +18,7 @@ use crate::progress::{Outcome, Waiter};
 use crate::rt;
 use crate::{
     log,
-    measures::{Took, While, measures},
+    measures::{GaugeGuard, Took, measures},
     raft::events::Event,
 };
 
@@ -319,7 +319,7 @@ impl Server {
         event: Event,
     ) -> Result<Outcome, EtcdError> {
         let started = self.0.clock.monotonic();
-        let _pending = While::new(&measures().proposals_pending);
+        let _pending = GaugeGuard::new(&measures().proposals_pending);
         let waiting = async {
             self.0
                 .inbox

@@ -11,7 +11,7 @@ use wire::etcdserverpb::{self as pb, AlarmType, InternalRaftRequest};
 use super::{Caller, EtcdError, Server};
 use crate::rt;
 use crate::{
-    measures::{While, measures, timed},
+    measures::{GaugeGuard, measures, timed},
     raft::events::Event,
 };
 
@@ -96,7 +96,7 @@ impl Server {
         self.compacted_up_to(i64::MAX).await?;
         let options = self.0.bolt_options.clone();
         let path = self.0.config.data_dir.join("member/snap/db");
-        let _inflight = While::new(&measures().defrag_inflight);
+        let _inflight = GaugeGuard::new(&measures().defrag_inflight);
         self.blocking(move |store| {
             timed(&measures().backend_defrag, || {
                 let open = |path: &Path| bolt::Db::open(path, options.clone());

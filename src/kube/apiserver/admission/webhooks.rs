@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use go::quote;
-use kube_api::kubeconfig::Chosen;
+use kube_api::kubeconfig::ResolvedContext;
 use kube_api::object::{self, at, flag, int, list, map, strings, text};
 use kube_api::resources::{self, NAMESPACES, Resource};
 use kube_api::selector::LabelSelector;
@@ -209,7 +209,7 @@ async fn exchange(request: &Request<'_>, hook: &Value, object: &Value) -> Result
 
 async fn connect(request: &Request<'_>, hook: &Value) -> Result<Webhook, String> {
     let client = &hook["clientConfig"];
-    let mut context = Chosen::default();
+    let mut context = ResolvedContext::default();
     let mut set = |key: &str, value: &str| context.cluster.insert(key.to_owned(), json!(value));
     set("server", text(client, "url"));
     set("certificate-authority-data", text(client, "caBundle"));

@@ -26,8 +26,13 @@ async fn try_reconcile(app: &App) -> Result<(), EtcdError> {
     let own = json!({"metadata": {}, "subsets": [{"addresses": [{"ip": address}]}]});
     let lease = etcd.grant(TTL_SECONDS).await?;
     let revision = etcd.get(&key).await?.0.map_or(0, |kv| kv.mod_revision);
-    etcd.put(&key, stored(&ENDPOINTS.typed(&own)), revision, lease)
-        .await?;
+    etcd.put(
+        &key,
+        stored(&ENDPOINTS.with_type_meta(&own)),
+        revision,
+        lease,
+    )
+    .await?;
     // Look again after writing, so as not to drop a server that started in the meantime.
     let mut published = Vec::new();
     loop {

@@ -48,7 +48,7 @@ pub async fn statuses(context: &Context, resource: &Resource) -> Answer {
             Err(why) => json!({"type": "Healthy", "status": "False", field: why}),
         };
         let status = json!({"metadata": {"name": name}, "conditions": [condition]});
-        items.push(Arc::new(resource.typed(&status)));
+        items.push(Arc::new(resource.with_type_meta(&status)));
     }
     items.retain(|item| options.matches(item));
     match (context.info.verb.as_str(), items.first()) {

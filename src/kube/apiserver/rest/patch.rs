@@ -225,7 +225,7 @@ fn read_configuration(
         ))
     })?;
     if view::is_scale(context) {
-        return view::scaled(resource, resource.typed(&json!({})), &value);
+        return view::scaled(resource, resource.with_type_meta(&json!({})), &value);
     }
     Ok(value)
 }

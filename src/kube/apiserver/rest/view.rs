@@ -64,7 +64,7 @@ pub fn show(context: &Context, resource: &Resource, object: &Value) -> Value {
         // A ReplicationController's selector is a plain map.
         selector_text(&json!({"matchLabels": selector}))
     };
-    let mut scale = SCALES.typed(&json!({"spec": {},
+    let mut scale = SCALES.with_type_meta(&json!({"spec": {},
         "status": {"replicas": int(object, actual).unwrap_or(0)}}));
     if !selector.is_empty() {
         scale["status"]["selector"] = selector.into();

@@ -15,7 +15,7 @@ const OWNERS: &str = "metadata.ownerReferences";
 pub fn pod(set: &Value, ordinal: i64, revision: &Value) -> Value {
     let (namespace, prefix) = (object::namespace(set), object::name(set));
     let template = at(revision, "data.spec.template");
-    let mut pod = PODS.typed(&template::pod(
+    let mut pod = PODS.with_type_meta(&template::pod(
         template,
         namespace,
         prefix,

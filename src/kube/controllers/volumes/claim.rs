@@ -60,7 +60,7 @@ impl Binder {
             ),
         };
         if text(claim, "status.phase") != "Lost" {
-            let mut lost = self.claims.resource.typed(claim);
+            let mut lost = self.claims.resource.with_type_meta(claim);
             lost["status"] = json!({"phase": "Lost"});
             self.write(&self.claims, claim, lost.clone(), "status")
                 .await?;
@@ -177,7 +177,7 @@ impl Binder {
     fn untold(&self, claim: &Value, message: &str) -> Option<Value> {
         let key = (object::uid(claim).to_owned(), message.to_owned());
         let is_new = self.told.lock().insert(key);
-        is_new.then(|| self.claims.resource.typed(claim))
+        is_new.then(|| self.claims.resource.with_type_meta(claim))
     }
 }
 

@@ -31,7 +31,7 @@ async fn sync(shared: Arc<Shared>, key: String) -> Result<()> {
         if let Err(error) = ensure_claim(&shared, &pod, volume).await {
             let message = format!("ephemeral volume {}: {error}", text(volume, "name"));
             let events = shared.events.of("ephemeral_volume");
-            events.warning(&PODS.typed(&pod), "FailedBinding", message);
+            events.warning(&PODS.with_type_meta(&pod), "FailedBinding", message);
             return Err(error);
         }
     }

@@ -82,7 +82,7 @@ impl Binder {
             let why = format!("{RECYCLE_FAILED}: failed to recycle volume: {why}");
             return self.fail(volume, "VolumeFailedRecycle", &why).await;
         }
-        let subject = self.volumes.resource.typed(volume);
+        let subject = self.volumes.resource.with_type_meta(volume);
         self.events
             .normal(&subject, "VolumeRecycled", "Volume recycled");
         self.unbind(volume).await

@@ -57,7 +57,7 @@ fn measure(
     let begun = Instant::now();
     running_lab.check(&|_| ())?;
     check.push(begun.elapsed());
-    Ok(running_lab.fabric.stop()?)
+    Ok(running_lab.sandbox.stop()?)
 }
 
 /// Times one run of `verify` in a child process.

@@ -279,12 +279,12 @@ impl Candidate {
             }
             // The exam command blocks until the nodes stop, so its shell changes nothing meanwhile.
             let report = graded(&running_lab)?;
-            running_lab.fabric.stop()?;
+            running_lab.sandbox.stop()?;
             child.wait().map_err(trouble)?;
             Ok((left, report))
         });
         if let (Err(_), Some(child)) = (&result, &mut shell) {
-            let _ = running_lab.fabric.stop();
+            let _ = running_lab.sandbox.stop();
             let _ = child.wait();
         }
         if let Some(clock) = &control.clock {
@@ -300,7 +300,7 @@ impl Candidate {
         clock: &ExamHandle,
         shell: &'a mut Option<Child>,
     ) -> Result<(&'a mut Child, Left), Error> {
-        let mut boots = reboot::boots(&running_lab.fabric)?;
+        let mut boots = reboot::boots(&running_lab.sandbox)?;
         let (child, mut output) = self.shell(running_lab)?;
         let child = shell.insert(child);
         loop {
@@ -313,7 +313,7 @@ impl Candidate {
                 }
                 return Ok((child, left));
             }
-            boots = reboot::boots(&running_lab.fabric)?;
+            boots = reboot::boots(&running_lab.sandbox)?;
             (*child, output) = self.shell(running_lab)?;
         }
     }
@@ -326,11 +326,11 @@ impl Candidate {
             source,
         };
         let Some(script) = &self.script else {
-            let shell = running_lab.fabric.shell(node)?.spawn().map_err(failed)?;
+            let shell = running_lab.sandbox.shell(node)?.spawn().map_err(failed)?;
             return Ok((shell, ScriptOutput::default()));
         };
         let mut command = running_lab
-            .fabric
+            .sandbox
             .command(node, &running_lab.script_shell())?;
         script.connect(&mut command).map_err(failed)?;
         // With JSON, standard output is for the grade.

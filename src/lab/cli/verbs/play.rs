@@ -82,7 +82,7 @@ pub fn run(args: &Play) -> Result<u8, Error> {
     );
     // The reader may be gone.
     let _ = screen.show(text.as_bytes());
-    running_lab.fabric.stop()?;
+    running_lab.sandbox.stop()?;
     drop(running_lab);
     super::stop::remove(&session)?;
     Ok(grade_status(&report))
@@ -96,7 +96,7 @@ fn perform(
 ) -> io::Result<()> {
     let home = running_lab.lab.home_node();
     let mut shell = running_lab
-        .fabric
+        .sandbox
         .command(home, &running_lab.script_shell())
         .map_err(io::Error::other)?
         .stdin(Stdio::piped())

@@ -3,7 +3,7 @@
 use std::io::{self, IsTerminal};
 
 use engine::{Event, NodeChange, reboot};
-use sandbox::{Exec, Fabric, NodeState};
+use sandbox::{Exec, NodeState, Sandbox};
 
 use super::which::{meant, running};
 use crate::{
@@ -25,7 +25,7 @@ pub fn run(args: &Shell) -> Result<u8, Error> {
         None => meant(args.node.as_deref(), None)?,
     };
     let session = running(wanted)?;
-    let Some(fabric) = Fabric::attach(&session.fabric_dir())? else {
+    let Some(sandbox) = Sandbox::attach(&session.sandbox_dir())? else {
         let message = format!("the nodes of `{}` are not running", session.name);
         return Err(Error::Usage(message));
     };
@@ -37,7 +37,7 @@ pub fn run(args: &Shell) -> Result<u8, Error> {
             lab.home_node().to_owned()
         }
     };
-    let nodes = fabric.nodes();
+    let nodes = sandbox.nodes();
     if !nodes.contains(&node) {
         let message = format!(
             "there is no node `{node}`; choose from {}",
@@ -45,18 +45,18 @@ pub fn run(args: &Shell) -> Result<u8, Error> {
         );
         return Err(Error::Usage(message));
     }
-    attend(&fabric, &node, &session.name)
+    attend(&sandbox, &node, &session.name)
 }
 
 /// Runs the shell. At a terminal, opens a new one after each reboot.
-fn attend(fabric: &Fabric, node: &str, lab: &str) -> Result<u8, Error> {
+fn attend(sandbox: &Sandbox, node: &str, lab: &str) -> Result<u8, Error> {
     let interactive = io::stdin().is_terminal();
     let ended = loop {
-        let boots = reboot::boots(fabric)?;
+        let boots = reboot::boots(sandbox)?;
         let mut shell = if interactive {
-            fabric.shell(node)?
+            sandbox.shell(node)?
         } else {
-            fabric.command(node, &Exec::new(["bash", "-s"]))?
+            sandbox.command(node, &Exec::new(["bash", "-s"]))?
         };
         let failed = |source| Error::Io {
             what: "open a shell on",
@@ -71,7 +71,7 @@ fn attend(fabric: &Fabric, node: &str, lab: &str) -> Result<u8, Error> {
         }
         let ended = shell.status().map_err(failed)?;
         output.drain();
-        match reboot::follow(fabric, &boots, node, &announce) {
+        match reboot::follow(sandbox, &boots, node, &announce) {
             Some(NodeState::Up) if interactive => {
                 announce(Event::Node(node.into(), NodeChange::Up))
             }

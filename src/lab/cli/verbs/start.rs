@@ -21,7 +21,7 @@ use engine::{
 };
 use grade::Report;
 use lab_format::{Name, standard};
-use sandbox::Fabric;
+use sandbox::Sandbox;
 
 use crate::{
     args::{Format, Start},
@@ -188,14 +188,14 @@ fn greet(running_lab: &RunningLab) -> Result<(), Error> {
 fn attend(running_lab: &RunningLab, control: &LabControl) -> Result<(), Error> {
     serving(running_lab, control, || {
         loop {
-            let boots = reboot::boots(&running_lab.fabric)?;
-            let mut shell = running_lab.fabric.shell(running_lab.lab.home_node())?;
+            let boots = reboot::boots(&running_lab.sandbox)?;
+            let mut shell = running_lab.sandbox.shell(running_lab.lab.home_node())?;
             let mut child = shell.spawn().map_err(|source| Error::Io {
                 what: "open a shell on",
                 path: running_lab.lab.home_node().into(),
                 source,
             })?;
-            wait(&mut child, control, &running_lab.fabric)?;
+            wait(&mut child, control, &running_lab.sandbox)?;
             if control.any() {
                 return Ok(());
             }
@@ -207,7 +207,7 @@ fn attend(running_lab: &RunningLab, control: &LabControl) -> Result<(), Error> {
 }
 
 /// Waits for the shell to exit, or ends it when another terminal resets or stops the lab.
-fn wait(child: &mut Child, control: &LabControl, fabric: &Fabric) -> Result<(), Error> {
+fn wait(child: &mut Child, control: &LabControl, sandbox: &Sandbox) -> Result<(), Error> {
     let trouble = |source| Error::Io {
         what: "wait for",
         path: "the shell".into(),
@@ -220,7 +220,7 @@ fn wait(child: &mut Child, control: &LabControl, fabric: &Fabric) -> Result<(), 
         if control.any() {
             // An interactive shell ignores SIGTERM. Stopping its node ends it and restores the
             // terminal.
-            fabric.stop()?;
+            sandbox.stop()?;
             child.wait().map_err(trouble)?;
             return Ok(());
         }
@@ -284,7 +284,7 @@ fn remember(running_lab: &RunningLab, report: &Report) -> Progress {
 fn batch(running_lab: &RunningLab, args: &Start) -> Result<u8, Error> {
     eprintln!("Ready after {:.2} s.", running_lab.took.as_secs_f64());
     let mut command = running_lab
-        .fabric
+        .sandbox
         .command(running_lab.lab.home_node(), &running_lab.script_shell())?;
     let failed = |source| Error::Io {
         what: "run the script on",
@@ -296,11 +296,11 @@ fn batch(running_lab: &RunningLab, args: &Start) -> Result<u8, Error> {
     // With JSON, standard output is for the grade.
     let output =
         ScriptOutput::connect(&mut command, args.format == Format::Json).map_err(failed)?;
-    let boots = reboot::boots(&running_lab.fabric)?;
+    let boots = reboot::boots(&running_lab.sandbox)?;
     let control = LabControl::script();
     let is_stopped = || control.stop.load(Ordering::SeqCst);
     let (ended, exceeded) = serving(running_lab, &control, || {
-        let files = running_lab.session.fabric_dir();
+        let files = running_lab.session.sandbox_dir();
         let run = limits::run(
             &mut command,
             &args.limits.into(),
@@ -313,13 +313,13 @@ fn batch(running_lab: &RunningLab, args: &Start) -> Result<u8, Error> {
     output.drain();
     let report = match exceeded {
         Some(Exceeded::Stopped) => {
-            running_lab.fabric.stop()?;
+            running_lab.sandbox.stop()?;
             running_lab.session.remove()?;
             let message = "another terminal stopped the lab; nothing was graded";
             return Err(Error::Usage(message.into()));
         }
         Some(exceeded) if exceeded.ends_the_nodes() => {
-            running_lab.fabric.stop()?;
+            running_lab.sandbox.stop()?;
             eprintln!("Limit exceeded: {exceeded}. The nodes were stopped; nothing was graded.");
             grade::lost(&running_lab.lab, &exceeded.to_string())
         }
@@ -332,7 +332,7 @@ fn batch(running_lab: &RunningLab, args: &Start) -> Result<u8, Error> {
         }
         None => {
             if reboot::follow(
-                &running_lab.fabric,
+                &running_lab.sandbox,
                 &boots,
                 running_lab.lab.home_node(),
                 &announce,
@@ -365,7 +365,7 @@ fn batch(running_lab: &RunningLab, args: &Start) -> Result<u8, Error> {
             source,
         })?;
     if args.discard {
-        running_lab.fabric.stop()?;
+        running_lab.sandbox.stop()?;
         running_lab.session.remove()?;
     }
     Ok(grade_status(&report))

@@ -16,7 +16,7 @@ use std::{
 
 use lab_format::fault::Fault;
 use plan::{Contents, MAX_FILE_BYTES, Step};
-use sandbox::{Exec, Fabric, File};
+use sandbox::{Exec, File, Sandbox};
 
 use crate::error::Error;
 
@@ -27,13 +27,13 @@ const TIMEOUT: Duration = Duration::from_secs(45);
 ///
 /// # Errors
 /// A fault can't be applied to its node, or the process it should end keeps running.
-pub fn inject(fabric: &Fabric, faults: &[Fault], now: i64) -> Result<(), Error> {
+pub fn inject(sandbox: &Sandbox, faults: &[Fault], now: i64) -> Result<(), Error> {
     for (number, fault) in faults.iter().enumerate() {
         tracing::debug!(number = number + 1, fault.node, "injecting a fault");
-        let before = running(fabric, fault)?;
-        signal(fabric, fault, "-STOP")
-            .and_then(|()| one(fabric, fault, now))
-            .and_then(|()| signal(fabric, fault, "-KILL"))
+        let before = running(sandbox, fault)?;
+        signal(sandbox, fault, "-STOP")
+            .and_then(|()| one(sandbox, fault, now))
+            .and_then(|()| signal(sandbox, fault, "-KILL"))
             .map_err(|reason| {
                 Error::Failed(format!(
                     "could not inject fault {} on {}: {reason}",
@@ -41,16 +41,16 @@ pub fn inject(fabric: &Fabric, faults: &[Fault], now: i64) -> Result<(), Error> 
                     fault.node
                 ))
             })?;
-        await_end(fabric, fault, &before)?;
+        await_end(sandbox, fault, &before)?;
     }
     Ok(())
 }
 
-fn one(fabric: &Fabric, fault: &Fault, now: i64) -> Result<(), String> {
+fn one(sandbox: &Sandbox, fault: &Fault, now: i64) -> Result<(), String> {
     let files = plan::files(&fault.kind);
     let mut read = Vec::new();
     for path in &files.reads {
-        let bytes = read_file(fabric, &fault.node, path);
+        let bytes = read_file(sandbox, &fault.node, path);
         read.push(bytes.map_err(|error| format!("{path}: {error}"))?);
     }
     let written = files::apply(&fault.kind, &read, now).map_err(|error| error.to_string())?;
@@ -58,31 +58,31 @@ fn one(fabric: &Fabric, fault: &Fault, now: i64) -> Result<(), String> {
         match contents {
             Contents::Whole(bytes) => {
                 let file = File::new(path, bytes).mode(*mode);
-                fabric
+                sandbox
                     .write_file(&fault.node, &file)
                     .map_err(|error| error.to_string())?;
             }
             Contents::Patch { offset, bytes } => {
                 let seek = offset.to_string();
-                run(fabric, &fault.node, PATCH, &[path, &seek], &bytes)?;
+                run(sandbox, &fault.node, PATCH, &[path, &seek], &bytes)?;
             }
         }
     }
     if let Some(Step { script, words }) = plan::step(&fault.kind, &fault.kills) {
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
-        run(fabric, &fault.node, script, &words, &[])?;
+        run(sandbox, &fault.node, script, &words, &[])?;
     }
     Ok(())
 }
 
 /// Reads a node's file. An ordinary user can't open the files of the lab's other users from
 /// outside, so root on the node reads those.
-fn read_file(fabric: &Fabric, node: &str, path: &str) -> io::Result<Vec<u8>> {
+fn read_file(sandbox: &Sandbox, node: &str, path: &str) -> io::Result<Vec<u8>> {
     let limit = MAX_FILE_BYTES as u64 + 1;
     let mut bytes = Vec::new();
-    match fabric.open_in_node(node, Path::new(path)) {
+    match sandbox.open_in_node(node, Path::new(path)) {
         Err(denied) if denied.kind() == io::ErrorKind::PermissionDenied => {
-            let cat = fabric.command(node, &Exec::new(["cat", path]));
+            let cat = sandbox.command(node, &Exec::new(["cat", path]));
             let mut cat = cat.map_err(io::Error::other)?;
             cat.stdin(Stdio::null()).stderr(Stdio::null());
             let mut cat = cat.stdout(Stdio::piped()).spawn()?;
@@ -105,36 +105,36 @@ fn read_file(fabric: &Fabric, node: &str, path: &str) -> io::Result<Vec<u8>> {
 const PATCH: &str = "dd of=\"$1\" oflag=seek_bytes seek=\"$2\" conv=notrunc status=none";
 
 /// Sends a signal to the processes that the fault kills; there may be none.
-fn signal(fabric: &Fabric, fault: &Fault, name: &str) -> Result<(), String> {
+fn signal(sandbox: &Sandbox, fault: &Fault, name: &str) -> Result<(), String> {
     match fault.kills.as_str() {
         "" => Ok(()),
         // pkill exits with 1 if nothing matches. That is fine: then nothing uses the files.
         kills => {
             let script = "pkill \"$1\" -x \"$2\" || [ $? = 1 ]";
-            run(fabric, &fault.node, script, &[name, kills], &[])
+            run(sandbox, &fault.node, script, &[name, kills], &[])
         }
     }
 }
 
 /// Runs a script on the node. If it fails, the error includes its standard error.
 fn run(
-    fabric: &Fabric,
+    sandbox: &Sandbox,
     node: &str,
     script: &str,
     words: &[&str],
     input: &[u8],
 ) -> Result<(), String> {
     let line = [&["/bin/bash", "-c", script, "bash"], words].concat();
-    let ended = fabric.run(node, &Exec::new(line), input);
+    let ended = sandbox.run(node, &Exec::new(line), input);
     ended.map_err(|error| error.to_string())
 }
 
 /// The PIDs of the processes named by the fault's `ends`.
-fn running(fabric: &Fabric, fault: &Fault) -> Result<HashSet<i32>, Error> {
+fn running(sandbox: &Sandbox, fault: &Fault) -> Result<HashSet<i32>, Error> {
     if fault.ends.is_empty() {
         return Ok(HashSet::new());
     }
-    let all = fabric.node_processes(&fault.node)?;
+    let all = sandbox.node_processes(&fault.node)?;
     Ok(all
         .iter()
         .filter(|process| process.name() == fault.ends)
@@ -142,9 +142,9 @@ fn running(fabric: &Fabric, fault: &Fault) -> Result<HashSet<i32>, Error> {
         .collect())
 }
 
-fn await_end(fabric: &Fabric, fault: &Fault, before: &HashSet<i32>) -> Result<(), Error> {
+fn await_end(sandbox: &Sandbox, fault: &Fault, before: &HashSet<i32>) -> Result<(), Error> {
     let begun = Instant::now();
-    while running(fabric, fault)?
+    while running(sandbox, fault)?
         .intersection(before)
         .next()
         .is_some()

@@ -13,7 +13,7 @@ use std::{net::Ipv4Addr, path::PathBuf};
 
 use kube_api::version::{NODE_FILE, Version};
 use lab_format::model::{Lab, Spare};
-use sandbox::{Directory, FabricSpec, File, HostBind, NodeSpec};
+use sandbox::{Directory, File, HostBind, NodeSpec, SandboxSpec};
 use time::OffsetDateTime;
 
 use crate::session::{BinaryOverrides, Session};
@@ -119,14 +119,14 @@ pub fn nodes(
     session: &Session,
     engine: &BinaryOverrides,
     now: OffsetDateTime,
-) -> Result<FabricSpec, Error> {
-    let mut fabric = FabricSpec::new(session.fabric_dir());
+) -> Result<SandboxSpec, Error> {
+    let mut sandbox = SandboxSpec::new(session.sandbox_dir());
     let pki = ClusterPki::new(now)?;
     keep_for_grader(session, &pki)?;
     let cluster = lab.cluster;
     let version = cluster.kubernetes.0;
     let placed = |names: Vec<String>, first: u32| -> Vec<(String, Ipv4Addr)> {
-        let host = |(name, number)| (name, fabric.subnet.host(number));
+        let host = |(name, number)| (name, sandbox.subnet.host(number));
         names.into_iter().zip(first..).map(host).collect()
     };
     let control = placed(cluster.control_plane_names(), FIRST_CONTROL_PLANE);
@@ -165,7 +165,7 @@ pub fn nodes(
         // A control plane's kubelet asks the API server beside it.
         node.files
             .extend(kubelet_files(&pki, name, *address, *address, true)?);
-        fabric.nodes.push(node);
+        sandbox.nodes.push(node);
     }
     for (name, address) in &workers {
         let mut node = kubernetes_node(version, session, engine, name, *address);
@@ -176,9 +176,9 @@ pub fn nodes(
         ));
         node.files
             .extend(kubelet_files(&pki, name, *address, api, false)?);
-        fabric.nodes.push(node);
+        sandbox.nodes.push(node);
     }
-    runtime::install(&mut fabric.nodes, session, cluster.network);
+    runtime::install(&mut sandbox.nodes, session, cluster.network);
     let has_users = sandbox::maps_users();
     let etcd_uid = match has_users {
         true => etcd_node::free_uid(&host_file("/etc/passwd"), &host_file("/etc/group")),
@@ -192,16 +192,16 @@ pub fn nodes(
         } else if cluster.spare_kind == Spare::Prepared {
             etcd_node::prepare(&mut node, &pki, etcd_uid)?;
         }
-        fabric.nodes.push(node);
+        sandbox.nodes.push(node);
     }
-    for node in &mut fabric.nodes {
+    for node in &mut sandbox.nodes {
         node.files.push(profile(lab));
         node.files.push(File::new(
             etcd_line::NODE_FILE,
             format!("{}\n", lab.etcd.name()),
         ));
     }
-    Ok(fabric)
+    Ok(sandbox)
 }
 
 /// A host file that nodes inherit system users from. Empty if it is missing.
@@ -238,8 +238,8 @@ fn socket_bind(session: &Session) -> HostBind {
 
 /// Points a saved specification at the directories of `session`. The paths in the file can't be
 /// trusted: the session may have been moved, copied or edited.
-pub fn rebind(spec: &mut FabricSpec, session: &Session) {
-    let fresh = FabricSpec::new(session.fabric_dir());
+pub fn rebind(spec: &mut SandboxSpec, session: &Session) {
+    let fresh = SandboxSpec::new(session.sandbox_dir());
     (spec.session_dir, spec.program) = (fresh.session_dir, fresh.program);
     for node in &mut spec.nodes {
         let mut binds = vec![socket_bind(session), runtime::images_bind(session)];

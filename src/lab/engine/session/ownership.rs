@@ -6,7 +6,7 @@
 use std::{fs, io, path::Path};
 
 use lab_format::standard::is_inside;
-use sandbox::Fabric;
+use sandbox::Sandbox;
 
 use super::{Error, LOCK, Session, io_error, not_made};
 
@@ -38,7 +38,7 @@ impl Session {
     /// # Errors
     /// One has.
     pub fn require_no_links(&self) -> Result<(), Error> {
-        let dirs = [self.fabric_dir(), self.lab_dir(), self.grader_dir()];
+        let dirs = [self.sandbox_dir(), self.lab_dir(), self.grader_dir()];
         let link = dirs.into_iter().find(|dir| dir.is_symlink());
         link.map_or(Ok(()), |link| Err(Error::Foreign(link)))
     }
@@ -78,7 +78,7 @@ impl Session {
             let entry = entry.map_err(io_error("list", &self.dir))?;
             let path = entry.path();
             if is_real_dir(&path) {
-                if let Some(leftover) = Fabric::attach(&path)? {
+                if let Some(leftover) = Sandbox::attach(&path)? {
                     leftover.stop()?;
                 }
                 sandbox::remove_session(&path)?;

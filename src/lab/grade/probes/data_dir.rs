@@ -6,7 +6,7 @@ use lab_format::{Cluster, Table, names::require_etcd_keys};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::{founders, manifest};
+use super::{initial_cluster, manifest};
 use crate::{
     member::{self, Member},
     node::{Entry, Node},
@@ -113,7 +113,7 @@ impl Probe for DataDirProbe {
         }
         if !self.initial_cluster.is_empty()
             && let Err((found, expected)) =
-                founders::are(&members, &self.initial_cluster, &self.token)
+                initial_cluster::are(&members, &self.initial_cluster, &self.token)
         {
             return Err(Outcome::failed(location, found, expected));
         }
@@ -168,7 +168,7 @@ pub fn read(node: &Node<'_>, path: &str, interest: &[String]) -> Result<Member> 
         };
         let wal = Path::new(path).join("member/wal");
         let read = node
-            .fabric
+            .sandbox
             .node_path(node.name, &wal)
             .map_err(|error| format!("it has no log: {error}"))
             .and_then(|wal| member::read(file, &wal, interest));
@@ -197,7 +197,7 @@ async fn is_open(context: &ProbeContext<'_>, probe: &DataDirProbe) -> Result<()>
         };
         let holders = context
             .node
-            .fabric
+            .sandbox
             .holders(&file)
             .map_err(|error| Outcome::error(&location, error.to_string()))?;
         if holders.iter().any(|holder| holder.name == "etcd") {

@@ -299,7 +299,7 @@ fn is_the_one_in(
 ) -> Result<()> {
     let file = &probe.same_as_in;
     let node = Node {
-        fabric: context.node.fabric,
+        sandbox: context.node.sandbox,
         name: match probe.snapshot_node.as_str() {
             "" => context.node.name,
             other => other,

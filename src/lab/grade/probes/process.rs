@@ -87,7 +87,7 @@ impl Probe for ProcessProbe {
 /// # Errors
 /// The grader can't see them.
 pub fn all(context: &ProbeContext<'_>, location: &str) -> Result<Vec<NodeProcess>> {
-    let seen = context.node.fabric.node_processes(context.node.name);
+    let seen = context.node.sandbox.node_processes(context.node.name);
     seen.map_err(|error| Outcome::error(location, error.to_string()))
 }
 

@@ -62,7 +62,7 @@ impl Probe for RestoreOrderProbe {
         let mut seen = Vec::new();
         for name in names {
             let node = Node {
-                fabric: context.node.fabric,
+                sandbox: context.node.sandbox,
                 name,
             };
             seen.push(Seen::of(context, &node, self)?);
@@ -118,7 +118,7 @@ impl Seen {
             Some((at, key.clone()))
         });
         let processes = node
-            .fabric
+            .sandbox
             .node_processes(node.name)
             .map_err(|error| Outcome::error(location, error.to_string()))?;
         let started = |name| process::newest(&processes, name).map(|found| found.started_at);

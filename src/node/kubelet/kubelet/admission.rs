@@ -14,7 +14,7 @@ use super::{Kubelet, path};
 use crate::{
     manifest::{self, CONFIG_MIRROR},
     state,
-    status::Push,
+    status::StatusUpdate,
 };
 
 /// A ReplicaSet replaces a rejected Pod at once and without end. This slows that loop down.
@@ -90,7 +90,7 @@ impl Kubelet {
         if is_static {
             return;
         }
-        let push = Push {
+        let push = StatusUpdate {
             path: path(pod),
             is_final: false,
             uid: object::uid(pod).to_owned(),

@@ -282,7 +282,7 @@ impl Container {
     }
 
     /// A command that runs `exec` in the container, with the container's environment and user.
-    /// Streams and exit status work as for [`crate::Fabric::command`]. If the program can't be
+    /// Streams and exit status work as for [`crate::Sandbox::command`]. If the program can't be
     /// executed, the reason goes to `failure`. There is a window if `exec.tty` is set.
     pub fn exec(&self, exec: &Exec, failure: OwnedFd) -> Result<(Command, Option<Window>)> {
         if !exec.tty {

@@ -1,4 +1,4 @@
-//! `sandbox-enter`: runs a command in a node, in a container, or in the fabric's network. kubedrill
+//! `sandbox-enter`: runs a command in a node, in a container, or in the sandbox's network. kubedrill
 //! re-executes itself for this, because only a single-threaded process can enter a user namespace.
 
 mod relay;
@@ -36,7 +36,7 @@ pub const DEFAULT_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bi
 pub(crate) enum Target {
     /// In a node, from the host.
     Node {
-        /// The fabric's first process.
+        /// The sandbox's first process.
         inside: Process,
         /// The node's first process.
         init: Process,
@@ -85,7 +85,7 @@ fn gone() -> Error {
     Error::Child("the node or container is no longer running".to_owned())
 }
 
-/// `network JSON PROGRAM [ARGUMENT…]`: the fabric's network, the host's files.
+/// `network JSON PROGRAM [ARGUMENT…]`: the sandbox's network, the host's files.
 pub(crate) fn enter_network(args: &[OsString]) -> Result<u8> {
     let usage = || Error::Child("sandbox-enter network: missing arguments".to_owned());
     let inside = args
@@ -146,9 +146,9 @@ fn enter_target(target: &Target) -> Result<()> {
             if !inside.is_alive() || !init.is_alive() {
                 return Err(gone());
             }
-            // The PID and cgroup namespaces belong to the fabric's user namespace, the
+            // The PID and cgroup namespaces belong to the sandbox's user namespace, the
             // others to the node's.
-            enter(&outer, CloneFlags::CLONE_NEWUSER, "fabric's user")?;
+            enter(&outer, CloneFlags::CLONE_NEWUSER, "sandbox's user")?;
             for (kind, fd) in kinds.iter().zip(fds) {
                 enter(&fd?, flag_of(kind), kind)?;
             }
@@ -161,7 +161,7 @@ fn enter_target(target: &Target) -> Result<()> {
             if let Some(cgroup) = cgroup {
                 join_cgroup(cgroup)?;
             }
-            // The node's PID namespace belongs to the fabric, so entering it again is refused.
+            // The node's PID namespace belongs to the sandbox, so entering it again is refused.
             let link = |of: &str, kind: &str| fs::read_link(format!("/proc/{of}/ns/{kind}")).ok();
             let mut kinds = vec!["pid", "net", "ipc", "uts", "mnt"];
             kinds.retain(|kind| link("self", kind) != link(&pid.pid.to_string(), kind));

@@ -29,7 +29,7 @@ pub(crate) use mounts::{
 /// The exit status with which a node's init asks to be booted again.
 pub const EXIT_REBOOT: i32 = 3;
 
-/// The descriptor on which init tells the fabric that it is ready.
+/// The descriptor on which init tells the sandbox that it is ready.
 pub(crate) const READY_FD: i32 = 3;
 
 /// Enables a unit of a [`NodeSpec`]. It is called at the first boot, in the node's root file
@@ -208,7 +208,7 @@ fn enter_own_namespaces(plan: &Plan<'_>, channel: &OwnedFd) -> Result<()> {
             .add_route("eth0", subnet.host(0), subnet.prefix, Some(*gateway))
             .context("add a route on the node")?;
     }
-    // Mount over the sysfs that shows the fabric's interfaces. On failure, that one stays.
+    // Mount over the sysfs that shows the sandbox's interfaces. On failure, that one stays.
     let _ = mounts::mount_sys();
     // kubeadm requires it, and a node without Pods still forwards NodePorts.
     let _ = fs::write("/proc/sys/net/ipv4/ip_forward", "1");

@@ -192,7 +192,7 @@ pub(super) fn mount_all(host: &HostSide, plan: &Plan<'_>) -> Result<()> {
 
 /// Mounts `/sys`, which shows the interfaces of the caller's network namespace. It is mounted
 /// twice: the node's user namespace may mount a sysfs only if one is already visible, but that
-/// first one shows the fabric's interfaces.
+/// first one shows the sandbox's interfaces.
 pub(super) fn mount_sys() -> Result<()> {
     let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC;
     mount_new("sysfs", "/sys", flags | MsFlags::MS_RDONLY, "")

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use kube_api::resources::{ENDPOINT_SLICES, NAMESPACES, PODS, SERVICES};
-use kube_client::{Client, Config, Store};
+use kube_client::{Client, Config, Informer};
 
 use super::{Added, Shared, Site, only_once};
 use crate::corefile::{self, Directive, Result, duration, integer};
@@ -25,7 +25,7 @@ const REFUSED_OPTIONS: &str = "apiserver_burst apiserver_max_inflight apiserver_
 enum Pods {
     Disabled,
     Insecure,
-    Verified(Arc<Store>),
+    Verified(Arc<Informer>),
 }
 
 pub struct Cluster {
@@ -42,9 +42,9 @@ pub struct Cluster {
     startup_timeout: Duration,
     kubeconfig: Option<String>,
     own_addresses: Vec<Ipv4Addr>,
-    namespaces: Arc<Store>,
-    services: Arc<Store>,
-    slices: Option<Arc<Store>>,
+    namespaces: Arc<Informer>,
+    services: Arc<Informer>,
+    slices: Option<Arc<Informer>>,
     /// The Unix time of the last change.
     serial: Arc<AtomicU32>,
 }
@@ -69,9 +69,9 @@ pub(super) fn set_up(uses: &[Directive], site: &mut Site, shared: &mut Shared) -
         startup_timeout: Duration::from_secs(5),
         kubeconfig: None,
         own_addresses,
-        namespaces: Store::new(&NAMESPACES, ""),
-        services: Store::new(&SERVICES, ""),
-        slices: Some(Store::new(&ENDPOINT_SLICES, "")),
+        namespaces: Informer::new(&NAMESPACES, ""),
+        services: Informer::new(&SERVICES, ""),
+        slices: Some(Informer::new(&ENDPOINT_SLICES, "")),
         serial: Arc::default(),
     };
     uses[0]
@@ -115,7 +115,7 @@ impl Cluster {
             ["noendpoints"] => self.slices = None,
             ["pods", "disabled"] => self.pods = Pods::Disabled,
             ["pods", "insecure"] => self.pods = Pods::Insecure,
-            ["pods", "verified"] => self.pods = Pods::Verified(Store::new(&PODS, "")),
+            ["pods", "verified"] => self.pods = Pods::Verified(Informer::new(&PODS, "")),
             ["pods", other] => {
                 return Err(format!(
                     "wrong value for pods: {other},  must be one of: disabled, verified, insecure"
@@ -134,7 +134,7 @@ impl Cluster {
         Ok(())
     }
 
-    fn stores(&self) -> Vec<&Arc<Store>> {
+    fn stores(&self) -> Vec<&Arc<Informer>> {
         let mut stores = vec![&self.namespaces, &self.services];
         stores.extend(&self.slices);
         if let Pods::Verified(pods) = &self.pods {

@@ -51,9 +51,9 @@ impl Shown {
 
 /// Wakes the task that is waiting on a watch.
 #[derive(Default)]
-struct Bell(Notify);
+struct Notifier(Notify);
 
-impl Wake for Bell {
+impl Wake for Notifier {
     fn wake(&self) {
         self.0.notify_one();
     }
@@ -123,8 +123,8 @@ impl V2Handler {
     }
 
     fn watch(&self, request: &pb::Request) -> Response {
-        let bell = Arc::new(Bell::default());
-        let watcher = match self.server.watch_v2(request, bell.clone()) {
+        let notifier = Arc::new(Notifier::default());
+        let watcher = match self.server.watch_v2(request, notifier.clone()) {
             Ok(watcher) => watcher,
             Err(error) => return refused(&error),
         };
@@ -132,16 +132,16 @@ impl V2Handler {
         set(&mut response, X_ETCD_INDEX, watcher.start_index);
         self.add_raft(&mut response);
         let (stopping, stream) = (self.server.stopping(), request.stream);
-        let lines = futures_util::stream::unfold(Some((watcher, bell)), move |state| {
+        let lines = futures_util::stream::unfold(Some((watcher, notifier)), move |state| {
             let stopping = stopping.clone();
             async move {
-                let (watcher, bell) = state?;
+                let (watcher, notifier) = state?;
                 let event = tokio::select! {
-                    event = next(&watcher, &bell) => event?,
+                    event = next(&watcher, &notifier) => event?,
                     () = stopping.cancelled() => return None,
                 };
                 let line = Bytes::from(Shown::of(&event).to_line());
-                let state = stream.then_some((watcher, bell));
+                let state = stream.then_some((watcher, notifier));
                 Some((Ok::<_, std::convert::Infallible>(line), state))
             }
         });
@@ -150,12 +150,12 @@ impl V2Handler {
     }
 }
 
-async fn next(watcher: &Watcher, bell: &Bell) -> Option<Arc<v2::Event>> {
+async fn next(watcher: &Watcher, notifier: &Notifier) -> Option<Arc<v2::Event>> {
     loop {
         match watcher.take() {
             Taken::Event(event) => return Some(event),
             Taken::Ended => return None,
-            Taken::Nothing => bell.0.notified().await,
+            Taken::Nothing => notifier.0.notified().await,
         }
     }
 }

@@ -31,7 +31,7 @@ impl Source {
     }
 
     pub fn node(context: &ProbeContext<'_>, name: &str) -> Result<Self> {
-        match context.node.fabric.node_network(name) {
+        match context.node.sandbox.node_network(name) {
             Ok(network) => Ok(Self::new(name, network)),
             Err(error) => Err(Outcome::error(name, error.to_string())),
         }
@@ -53,7 +53,7 @@ impl Source {
         };
         match context
             .node
-            .fabric
+            .sandbox
             .container_network(text(pod, "spec.nodeName"), &has_mount)
         {
             Ok(Some(network)) => Ok(Self::new(&label, network)),

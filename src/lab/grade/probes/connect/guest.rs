@@ -36,7 +36,7 @@ pub fn await_policies(context: &ProbeContext<'_>) -> Result<()> {
     }
     for node in context.nodes() {
         // Without a running calico-node, the rules stay as they are.
-        if let Ok(socket) = node.fabric.connect_in_node(node.name, CALICO_SOCKET) {
+        if let Ok(socket) = node.sandbox.connect_in_node(node.name, CALICO_SOCKET) {
             ask(node.name, Ok(socket), &json!({}))?;
         }
     }
@@ -61,8 +61,8 @@ fn ask(node: &str, socket: io::Result<UnixStream>, request: &Value) -> Result<Un
 /// Creates a guest on the check's node. It lasts until the result is dropped.
 pub async fn create(context: &ProbeContext<'_>, probe: &ConnectProbe) -> Result<Source> {
     static COUNT: AtomicU32 = AtomicU32::new(0);
-    let (fabric, home, namespace) = (
-        context.node.fabric,
+    let (sandbox, home, namespace) = (
+        context.node.sandbox,
         context.node.name,
         probe.source_namespace(),
     );
@@ -87,7 +87,7 @@ pub async fn create(context: &ProbeContext<'_>, probe: &ConnectProbe) -> Result<
     // If a Pod has this address, the check is retried with the next.
     let address = Ipv4Addr::from(last - COUNT.fetch_add(1, Ordering::Relaxed) % ADDRESSES);
     let link = format!("cali{:08x}", address.to_bits());
-    let network = fabric.guest_network(home, &link, address, first.into());
+    let network = sandbox.guest_network(home, &link, address, first.into());
     let mut network = network.map_err(|error| probe.cannot_check(&error.to_string()))?;
     network.resolv_conf = resolv_conf(context, namespace)?;
 
@@ -102,7 +102,7 @@ pub async fn create(context: &ProbeContext<'_>, probe: &ConnectProbe) -> Result<
         "metadata": {"namespace": namespace, "labels": labels},
         "status": {"podIP": address},
     }});
-    let connect = |node| (node, fabric.connect_in_node(node, CALICO_SOCKET));
+    let connect = |node| (node, sandbox.connect_in_node(node, CALICO_SOCKET));
     let sockets: Vec<_> = nodes.iter().map(name).map(connect).collect();
     let has_calico = sockets
         .iter()

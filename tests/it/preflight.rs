@@ -92,7 +92,7 @@ fn only_network_labs_need_nftables() {
     let call = nix::libc::SYS_socket;
     let script = concat!(
         env!("CARGO_MANIFEST_DIR"),
-        "/tests/it/poor_hosts/without_netfilter.py"
+        "/tests/it/preflight/without_netfilter.py"
     );
     let trouble = format!(r#"exec python3 '{script}' {call} "$0" "$@""#);
     let doctor = after(&trouble, &["doctor"], "").expect(0).stdout;

@@ -9,7 +9,7 @@ use std::os::unix::net::UnixStream;
 use nix::sched::{CloneFlags, setns, unshare};
 use nix::sys::socket::{AddressFamily, SockFlag, SockType, UnixAddr, connect, socket};
 
-use super::Fabric;
+use super::Sandbox;
 use crate::container::PodLink;
 use crate::error::{Context as _, Error, Result};
 use crate::node::path_of;
@@ -52,7 +52,7 @@ impl NetworkView {
     /// Calls `work` on a new thread in the namespace.
     ///
     /// # Errors
-    /// The caller wasn't started with [`Fabric::enter_network`].
+    /// The caller wasn't started with [`Sandbox::enter_network`].
     pub fn run<T: Send>(&self, work: &(dyn Fn() -> T + Sync)) -> Result<T> {
         let enter = || {
             if let Some(namespace) = &self.namespace {
@@ -81,7 +81,7 @@ fn read(root: &File, path: &str) -> io::Result<String> {
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
-impl Fabric {
+impl Sandbox {
     /// The network as a node sees it.
     ///
     /// # Errors

@@ -2,12 +2,12 @@
 //! system status. Also OpenSSH's rules for the position of options.
 
 use crate::kubelet_node::{on_cluster, section};
-use crate::node_tools::{bash, fabric, holds};
+use crate::node_tools::{bash, holds, sandbox};
 
 #[test]
 fn options_of_ssh_and_scp_follow_the_host_too() {
     let dir = tempfile::tempdir().expect("a directory");
-    let fabric = fabric(&dir.path().join("session"));
+    let sandbox = sandbox(&dir.path().join("session"));
     for (typed, expected) in [
         ("ssh etcd2 -p 22 hostname; echo $?", "etcd2\n0\n"),
         ("ssh etcd2 -v hostname", "etcd2\n"),
@@ -46,7 +46,7 @@ fn options_of_ssh_and_scp_follow_the_host_too() {
         ),
         ("scp /tmp/a etcd2:/tmp/c; echo done", "done\n"),
     ] {
-        let printed = bash(&fabric, typed);
+        let printed = bash(&sandbox, typed);
         assert!(printed.contains(expected), "{typed}\n{printed:?}");
         let wants_meter = expected.contains("100%");
         assert_eq!(
@@ -61,9 +61,9 @@ fn options_of_ssh_and_scp_follow_the_host_too() {
 #[test]
 fn ssh_brings_all_of_the_output_however_late_the_input_ends() {
     let dir = tempfile::tempdir().expect("a directory");
-    let fabric = fabric(&dir.path().join("session"));
+    let sandbox = sandbox(&dir.path().join("session"));
     let printed = bash(
-        &fabric,
+        &sandbox,
         "exec 3<>/dev/tcp/etcd2/22; echo '{\"user\":\"root\",\"command\":\"head -c 150000 /dev/zero\",\
          \"key\":\"'$(cat /run/kubedrill/ssh.key)'\",\
          \"tty\":false,\"term\":\"\",\"columns\":80,\"rows\":24}' >&3; sleep 1; printf 'e\\0\\0\\0\\0' >&3; \
@@ -76,7 +76,7 @@ fn ssh_brings_all_of_the_output_however_late_the_input_ends() {
 #[test]
 fn the_archive_tells_what_it_has() {
     let dir = tempfile::tempdir().expect("a directory");
-    let fabric = fabric(&dir.path().join("session"));
+    let sandbox = sandbox(&dir.path().join("session"));
     let note = "N: Nodes have no internet access. The only available package is etcd-client.\n";
     let not_found = format!("E: Unable to locate package nano-of-mine\n{note}100\n");
     let none_of_it = format!("Full Text Search... Done\n{note}0\n");
@@ -115,7 +115,7 @@ fn the_archive_tells_what_it_has() {
             "E: Invalid operation frobnicate\n100\n",
         ),
     ] {
-        let printed = bash(&fabric, typed);
+        let printed = bash(&sandbox, typed);
         assert!(printed.contains(expected), "{typed}\n{printed}");
     }
 }
@@ -124,10 +124,10 @@ fn the_archive_tells_what_it_has() {
 #[ignore = "needs `dpkg`"]
 fn dpkg_knows_installed_packages() {
     let dir = tempfile::tempdir().expect("a directory");
-    let fabric = fabric(&dir.path().join("session"));
-    bash(&fabric, "apt install -y etcd-client");
+    let sandbox = sandbox(&dir.path().join("session"));
+    bash(&sandbox, "apt install -y etcd-client");
     holds(
-        &fabric,
+        &sandbox,
         &[
             (
                 "dpkg -l | grep etcd; dpkg -s etcd-client",
@@ -145,9 +145,9 @@ fn dpkg_knows_installed_packages() {
 #[test]
 fn a_node_tells_of_itself() {
     let dir = tempfile::tempdir().expect("a directory");
-    let fabric = fabric(&dir.path().join("session"));
+    let sandbox = sandbox(&dir.path().join("session"));
     holds(
-        &fabric,
+        &sandbox,
         &[
             ("hostnamectl", "Static hostname: etcd1\n"),
             ("hostnamectl hostname", "etcd1\n"),
@@ -159,10 +159,10 @@ fn a_node_tells_of_itself() {
 
     // The links of the node, not those of the lab around it; and root of the node can
     // neither write there nor uncover more than what the host shows to everybody.
-    let links = bash(&fabric, "ls /sys/class/net");
+    let links = bash(&sandbox, "ls /sys/class/net");
     assert_eq!(links, "eth0\nlo\n");
     let remounted = bash(
-        &fabric,
+        &sandbox,
         "mount -o remount,rw /sys; echo 1 > /sys/kernel/profiling; echo $?",
     );
     assert!(remounted.ends_with("1\n"), "{remounted}");
@@ -172,11 +172,11 @@ fn a_node_tells_of_itself() {
 #[ignore = "needs `man` and tzdata"]
 fn a_node_has_the_hosts_manual_and_time_zones() {
     let dir = tempfile::tempdir().expect("a directory");
-    let fabric = fabric(&dir.path().join("session"));
+    let sandbox = sandbox(&dir.path().join("session"));
     let zone = "timedatectl set-timezone Asia/Kolkata; date +%z; timedatectl";
-    holds(&fabric, &[(zone, "+0530\n")]);
+    holds(&sandbox, &[(zone, "+0530\n")]);
     holds(
-        &fabric,
+        &sandbox,
         &[(
             "man nothing-of-that-name",
             "No manual entry for nothing-of-that-name\n",
@@ -187,13 +187,13 @@ fn a_node_has_the_hosts_manual_and_time_zones() {
 #[test]
 fn status_and_journal_fit_whoever_looks() {
     let dir = tempfile::tempdir().expect("a directory");
-    let fabric = fabric(&dir.path().join("session"));
+    let sandbox = sandbox(&dir.path().join("session"));
     let long = "0123456789".repeat(12);
     let unit = format!(
         "[Service]\\nExecStart=/bin/bash -c \"echo begin {long} end; exec -a {long} sleep 1000\"\\n"
     );
     bash(
-        &fabric,
+        &sandbox,
         &format!(
             "printf '{unit}' > /etc/systemd/system/wordy.service; systemctl daemon-reload; \
              systemctl start wordy; for a in {{1..100}}; do journalctl -u wordy | grep -q end && break; sleep 0.05; done"
@@ -203,12 +203,12 @@ fn status_and_journal_fit_whoever_looks() {
     let tree = "   CGroup: /\n           ├─init.scope\n           │ └─1 ";
     let terminal = |typed: &str| {
         bash(
-            &fabric,
+            &sandbox,
             &format!("script -qec 'stty cols 80; {typed}' /dev/null | tr -d '\\r'"),
         )
     };
     holds(
-        &fabric,
+        &sandbox,
         &[
             ("systemctl status wordy", &whole),
             ("systemctl status", tree),

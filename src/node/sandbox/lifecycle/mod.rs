@@ -1,4 +1,4 @@
-//! [`Fabric`], the host's handle to a set of nodes and their network.
+//! [`Sandbox`], the host's handle to a set of nodes and their network.
 
 mod boot;
 mod link;
@@ -26,7 +26,7 @@ use crate::enter::{self, Request as EnterRequest, Target};
 use crate::error::{Context as _, Error, Preflight, Result};
 use crate::ids::IdMap;
 use crate::process::Process;
-use crate::spec::{Exec, FabricSpec, File};
+use crate::spec::{Exec, File, SandboxSpec};
 use crate::{cgroup, sys};
 
 pub use boot::Boot;
@@ -38,16 +38,16 @@ use state::{NodeEntry, State};
 pub(crate) use supervisor::run as run_supervisor;
 use supervisor::{Answer, Request};
 
-/// The timeout for stopping a fabric, which usually takes about 50 ms.
+/// The timeout for stopping a sandbox, which usually takes about 50 ms.
 const STOP_LIMIT: Duration = Duration::from_secs(20);
 
-/// A running fabric. The process that started it keeps it alive: when that
-/// process ends, however it ends, every process, mount and link of the fabric
-/// goes with it. Handles from [`Fabric::attach`] do not keep it alive.
+/// A running sandbox. The process that started it keeps it alive: when that
+/// process ends, however it ends, every process, mount and link of the sandbox
+/// goes with it. Handles from [`Sandbox::attach`] do not keep it alive.
 #[derive(Debug)]
-pub struct Fabric {
+pub struct Sandbox {
     session_dir: PathBuf,
-    /// Only in the process that started the fabric: the supervisor, and the socket that stops it
+    /// Only in the process that started the sandbox: the supervisor, and the socket that stops it
     /// when closed.
     owned: Mutex<Option<(Child, UnixStream)>>,
 }
@@ -61,19 +61,19 @@ pub enum NodeState {
     Down,
 }
 
-impl Fabric {
+impl Sandbox {
     /// Boots the nodes and waits until each one's init is up. Safe to call from a multithreaded
     /// process.
     ///
     /// # Errors
     /// [`Error::Preflight`] if the host doesn't allow it, [`Error::AlreadyRunning`] or
     /// [`Error::Spec`]. Nothing is left running after an error.
-    pub fn start(spec: &FabricSpec) -> Result<Fabric> {
+    pub fn start(spec: &SandboxSpec) -> Result<Sandbox> {
         spec.check()?;
         let mut spec = spec.clone();
         let fresh = !spec.session_dir.exists();
         spec.session_dir = std::path::absolute(&spec.session_dir).context("find the session")?;
-        if let Some(state) = State::read(&spec.session_dir).context("read the fabric's state")? {
+        if let Some(state) = State::read(&spec.session_dir).context("read the sandbox's state")? {
             let pid = state.supervisor.pid;
             return Err(Error::AlreadyRunning {
                 dir: spec.session_dir,
@@ -84,7 +84,7 @@ impl Fabric {
         let mut supervisor = Command::new(&spec.program)
             .arg0("kubedrill")
             // The directory only serves to identify the process in `ps`.
-            .arg("sandbox-fabric")
+            .arg("sandbox-supervisor")
             .arg(&spec.session_dir)
             .env_clear()
             // PATH is needed to find newuidmap and busctl.
@@ -101,14 +101,14 @@ impl Fabric {
         let failure = match outcome {
             Ok(Ok(())) => {
                 let owned = Mutex::new(Some((supervisor, ours)));
-                return Ok(Fabric {
+                return Ok(Sandbox {
                     session_dir: spec.session_dir,
                     owned,
                 });
             }
             Ok(Err(text)) => Error::Child(text),
             Err(source) => Error::Io {
-                what: "read from the fabric's supervisor".to_owned(),
+                what: "read from the sandbox's supervisor".to_owned(),
                 source,
             },
         };
@@ -125,12 +125,12 @@ impl Fabric {
         }
     }
 
-    /// Attaches to the fabric in a session directory, from any process of the same user. Returns
-    /// `None` if it isn't running, even if a killed fabric left its state file behind.
-    pub fn attach(session_dir: &Path) -> Result<Option<Fabric>> {
+    /// Attaches to the sandbox in a session directory, from any process of the same user. Returns
+    /// `None` if it isn't running, even if a killed sandbox left its state file behind.
+    pub fn attach(session_dir: &Path) -> Result<Option<Sandbox>> {
         let session_dir = std::path::absolute(session_dir).context("find the session")?;
-        let found = State::read(&session_dir).context("read the fabric's state")?;
-        Ok(found.map(|_| Fabric {
+        let found = State::read(&session_dir).context("read the sandbox's state")?;
+        Ok(found.map(|_| Sandbox {
             session_dir,
             owned: Mutex::new(None),
         }))
@@ -143,7 +143,7 @@ impl Fabric {
 
     fn state(&self) -> Result<State> {
         State::read(&self.session_dir)
-            .context("read the fabric's state")?
+            .context("read the sandbox's state")?
             .ok_or_else(|| Error::NotRunning(self.session_dir.clone()))
     }
 
@@ -166,7 +166,7 @@ impl Fabric {
             })
     }
 
-    /// Whether the fabric is still running.
+    /// Whether the sandbox is still running.
     pub fn is_running(&self) -> bool {
         self.state().is_ok()
     }
@@ -177,7 +177,7 @@ impl Fabric {
     }
 
     /// The names of the nodes, in the order of the specification; none when the
-    /// fabric has stopped.
+    /// sandbox has stopped.
     pub fn nodes(&self) -> Vec<String> {
         self.state()
             .map(|state| state.nodes.into_iter().map(|entry| entry.name).collect())
@@ -230,7 +230,7 @@ impl Fabric {
         )
     }
 
-    /// Wraps `command` so that it runs in the fabric's network, where it can reach only the nodes.
+    /// Wraps `command` so that it runs in the sandbox's network, where it can reach only the nodes.
     /// It keeps the host's file system and has root's access to the nodes' files. Set the standard
     /// streams on the result.
     pub fn enter_network(&self, command: &Command) -> Result<Command> {
@@ -262,7 +262,7 @@ impl Fabric {
     /// Translates an absolute path on a node to a host path. Symlinks are resolved inside the node
     /// and can't escape it. The last component need not exist.
     ///
-    /// The result can go stale at once. Use [`Fabric::open_in_node`] for files that a student can
+    /// The result can go stale at once. Use [`Sandbox::open_in_node`] for files that a student can
     /// change.
     pub fn node_path(&self, node: &str, path: &Path) -> Result<PathBuf> {
         let root = self.open_root(node)?;
@@ -340,15 +340,15 @@ impl Fabric {
     fn ask(&self, request: &Request) -> Result<()> {
         self.state()?;
         let directory = fs::File::open(&self.session_dir).context("open the session")?;
-        let stream = UnixStream::connect(state::short_path(&directory, "fabric.sock"))
-            .context("reach the fabric's supervisor")?;
+        let stream = UnixStream::connect(state::short_path(&directory, "sandbox.sock"))
+            .context("reach the sandbox's supervisor")?;
         let mut line = serde_json::to_vec(request).context("write the request")?;
         line.push(b'\n');
         (&stream)
             .write_all(&line)
-            .context("ask the fabric's supervisor")?;
+            .context("ask the sandbox's supervisor")?;
         read_answer(&stream)
-            .context("read from the fabric's supervisor")?
+            .context("read from the sandbox's supervisor")?
             .map_err(Error::Child)
     }
 
@@ -360,13 +360,13 @@ impl Fabric {
     }
 
     /// Kills a node at once, as a power cut would. It stays down until
-    /// [`Fabric::reboot`].
+    /// [`Sandbox::reboot`].
     pub fn kill_node(&self, node: &str) -> Result<()> {
         self.entry(&self.state()?, node)?;
         self.ask(&Request::Kill(node.to_owned()))
     }
 
-    /// Stops the fabric, leaving no process, mount or network device behind. The nodes' files stay
+    /// Stops the sandbox, leaving no process, mount or network device behind. The nodes' files stay
     /// in the session directory. Does nothing if it has already stopped.
     pub fn stop(&self) -> Result<()> {
         let owned = self.owned.lock().map_err(|_| gone())?.take();
@@ -375,7 +375,7 @@ impl Fabric {
             return supervisor
                 .wait()
                 .map(drop)
-                .context("wait for the fabric to stop");
+                .context("wait for the sandbox to stop");
         }
         let state = match self.state() {
             Ok(state) => state,
@@ -388,7 +388,7 @@ impl Fabric {
         while state.supervisor.is_alive() || state.inside.is_alive() {
             if Instant::now() > deadline {
                 return Err(Error::Child(format!(
-                    "the fabric (process {}) did not stop within {} seconds",
+                    "the sandbox (process {}) did not stop within {} seconds",
                     state.supervisor.pid,
                     STOP_LIMIT.as_secs()
                 )));
@@ -399,9 +399,9 @@ impl Fabric {
     }
 }
 
-impl Drop for Fabric {
+impl Drop for Sandbox {
     fn drop(&mut self) {
-        // Dropping the owning handle stops the fabric.
+        // Dropping the owning handle stops the sandbox.
         if self.owned.lock().is_ok_and(|owned| owned.is_some()) {
             let _ = self.stop();
         }
@@ -409,7 +409,7 @@ impl Drop for Fabric {
 }
 
 fn gone() -> Error {
-    Error::Child("another thread panicked while stopping the fabric".to_owned())
+    Error::Child("another thread panicked while stopping the sandbox".to_owned())
 }
 
 fn read_answer(stream: &UnixStream) -> io::Result<Answer> {
@@ -420,7 +420,7 @@ fn read_answer(stream: &UnixStream) -> io::Result<Answer> {
     Ok(serde_json::from_str(&line)?)
 }
 
-/// Checks that this user can run a fabric, by trying it in a child process. Takes a few
+/// Checks that this user can run a sandbox, by trying it in a child process. Takes a few
 /// milliseconds.
 pub fn preflight() -> Result<(), Preflight> {
     preflight::check(Path::new("/proc/self/exe"))
@@ -432,11 +432,11 @@ pub fn maps_users() -> bool {
     IdMap::choose().has_users()
 }
 
-/// Deletes a session directory regardless of the owners and modes in it. Fails if the fabric is
+/// Deletes a session directory regardless of the owners and modes in it. Fails if the sandbox is
 /// running; succeeds if the directory doesn't exist.
 pub fn remove_session(session_dir: &Path) -> Result<()> {
     let session_dir = std::path::absolute(session_dir).context("find the session")?;
-    if let Some(state) = State::read(&session_dir).context("read the fabric's state")? {
+    if let Some(state) = State::read(&session_dir).context("read the sandbox's state")? {
         return Err(Error::AlreadyRunning {
             dir: session_dir,
             pid: state.supervisor.pid,

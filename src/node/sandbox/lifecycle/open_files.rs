@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
-use super::Fabric;
+use super::Sandbox;
 use crate::error::{Context as _, Result};
 
 /// A process that has a file open.
@@ -12,18 +12,18 @@ use crate::error::{Context as _, Result};
 pub struct Holder {
     /// Its PID on the host.
     pub pid: i32,
-    /// Its effective user; see [`Fabric::user_in_node`].
+    /// Its effective user; see [`Sandbox::user_in_node`].
     pub uid: u32,
     /// The base name of its `argv[0]`; empty if it has none.
     pub name: String,
 }
 
-impl Fabric {
+impl Sandbox {
     /// Translates `uid` from this process's user namespace to the nodes'; `None` if it isn't
     /// mapped.
     ///
     /// # Errors
-    /// The fabric isn't running.
+    /// The sandbox isn't running.
     pub fn user_in_node(&self, uid: u32) -> Result<Option<u32>> {
         let inside = self.state()?.inside.pid;
         let namespace = |process: &str| {

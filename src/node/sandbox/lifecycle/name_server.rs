@@ -11,7 +11,7 @@ use nix::sched::CloneFlags;
 use simple_dns::rdata::RData;
 use simple_dns::{CLASS, Name, Packet, PacketFlag, RCODE, ResourceRecord};
 
-use crate::{spec::FabricSpec, sys};
+use crate::{spec::SandboxSpec, sys};
 
 /// Their addresses are reserved for documentation (RFC 5737), and have no route.
 const PUBLIC_HOSTS: [(&str, Ipv4Addr); 3] = [
@@ -23,8 +23,8 @@ const TTL_SECS: u32 = 300;
 /// How long a silent TCP client holds up the others.
 const TCP_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Serves in a child process, because the fabric's own blocks while a node reboots.
-pub(super) fn start(spec: &FabricSpec) -> io::Result<()> {
+/// Serves in a child process, because the sandbox's own blocks while a node reboots.
+pub(super) fn start(spec: &SandboxSpec) -> io::Result<()> {
     let address = (spec.subnet.gateway(), 53);
     let (socket, listener) = (UdpSocket::bind(address)?, TcpListener::bind(address)?);
     socket.set_nonblocking(true)?;

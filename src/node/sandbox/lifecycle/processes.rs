@@ -5,7 +5,7 @@ use std::fs;
 use std::io;
 use std::time::{Duration, SystemTime};
 
-use super::Fabric;
+use super::Sandbox;
 use crate::error::{Context as _, Error, Result};
 
 /// A process on a node, as the host's `/proc` shows it.
@@ -59,7 +59,7 @@ fn boot_time() -> io::Result<SystemTime> {
     Ok(SystemTime::now() - Duration::from_secs_f64(seconds))
 }
 
-impl Fabric {
+impl Sandbox {
     /// All live processes on a node, except its init.
     ///
     /// # Errors

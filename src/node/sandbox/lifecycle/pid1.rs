@@ -1,4 +1,4 @@
-//! PID 1 of the fabric: owns the bridge, creates the nodes and reaps orphans. When it dies, the
+//! PID 1 of the sandbox: owns the bridge, creates the nodes and reaps orphans. When it dies, the
 //! kernel kills all nodes.
 
 use std::collections::HashMap;
@@ -23,12 +23,12 @@ use crate::error::{Context as _, Error, Result};
 use crate::ids::IdMap;
 use crate::netlink::Netlink;
 use crate::node::{self, EXIT_REBOOT, EnableUnit, Plan};
-use crate::spec::{FabricSpec, NodeSpec};
+use crate::spec::{NodeSpec, SandboxSpec};
 use crate::{cgroup, sys};
 
 /// The bridge's name.
 const BRIDGE: &str = "kubedrill0";
-/// The staging directory: it exists on every host, and the fabric mounts a tmpfs over it.
+/// The staging directory: it exists on every host, and the sandbox mounts a tmpfs over it.
 const STAGE: &str = "/tmp";
 /// The timeout for booting a node, which usually takes about 30 ms.
 const BOOT_LIMIT: Duration = Duration::from_secs(30);
@@ -46,9 +46,9 @@ struct Node {
 }
 
 struct Pid1<'a> {
-    spec: &'a FabricSpec,
+    spec: &'a SandboxSpec,
     ids: &'a IdMap,
-    /// Where the fabric's cgroup is mounted, if it has one of its own.
+    /// Where the sandbox's cgroup is mounted, if it has one of its own.
     cgroup: Option<PathBuf>,
     link: Link,
     netlink: Netlink,
@@ -59,7 +59,7 @@ struct Pid1<'a> {
 
 /// The process's main function. Returns when the supervisor is gone or the start fails.
 pub(super) fn run(
-    spec: &FabricSpec,
+    spec: &SandboxSpec,
     ids: &IdMap,
     has_cgroup: bool,
     link: Link,
@@ -89,7 +89,7 @@ pub(super) fn run(
     }
 }
 
-fn start(spec: &FabricSpec, ids: &IdMap, link: &Link) -> Result<Netlink> {
+fn start(spec: &SandboxSpec, ids: &IdMap, link: &Link) -> Result<Netlink> {
     sys::set_dumpable(true).context("set the dumpable flag")?;
     link.send(&Event::WantsMap, None)
         .context("ask for a user map")?;
@@ -118,8 +118,8 @@ fn start(spec: &FabricSpec, ids: &IdMap, link: &Link) -> Result<Netlink> {
     })?;
     cgroup::forbid_namespaces()?;
     stage(opened, ids)?;
-    let netlink = Netlink::open().context("open a netlink socket in the fabric")?;
-    let what = "create the fabric's bridge";
+    let netlink = Netlink::open().context("open a netlink socket in the sandbox")?;
+    let what = "create the sandbox's bridge";
     netlink.up("lo").context(what)?;
     netlink.add_bridge(BRIDGE).context(what)?;
     netlink
@@ -132,7 +132,7 @@ fn start(spec: &FabricSpec, ids: &IdMap, link: &Link) -> Result<Netlink> {
             .iter()
             .filter(|(_, gateway)| *gateway == node.address)
         {
-            crate::replace_route(*subnet, *gateway).context("add a route in the fabric")?;
+            crate::replace_route(*subnet, *gateway).context("add a route in the sandbox")?;
         }
     }
     // With forwarding on and no route out, connections to the internet fail at once instead of
@@ -151,7 +151,7 @@ struct Opened {
     program: bool,
 }
 
-fn open_all(spec: &FabricSpec) -> Result<Vec<Opened>> {
+fn open_all(spec: &SandboxSpec) -> Result<Vec<Opened>> {
     let mut opened = Vec::new();
     let mut open = |path: &Path, name: String, program: bool| -> Result<()> {
         opened.push(Opened {
@@ -181,7 +181,8 @@ fn open_all(spec: &FabricSpec) -> Result<Vec<Opened>> {
 fn mount_cgroup() -> Result<PathBuf> {
     let (dir, kind) = (Path::new(STAGE).join("cgroup"), Some("cgroup2"));
     node::ensure_dir(&dir, 0o755)?;
-    mount(kind, &dir, kind, MsFlags::empty(), None::<&str>).context("mount the fabric's cgroup")?;
+    mount(kind, &dir, kind, MsFlags::empty(), None::<&str>)
+        .context("mount the sandbox's cgroup")?;
     Ok(dir)
 }
 

@@ -1,4 +1,4 @@
-//! The protocol between the supervisor on the host and the fabric's PID 1.
+//! The protocol between the supervisor on the host and the sandbox's PID 1.
 
 use std::io::{self, IoSlice, IoSliceMut};
 use std::os::fd::{AsFd, AsRawFd, OwnedFd};
@@ -23,7 +23,7 @@ pub(super) enum Command {
     Settle,
 }
 
-/// From the fabric's PID 1.
+/// From the sandbox's PID 1.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum Event {
     /// The first process waits for its user map.
@@ -36,7 +36,7 @@ pub(super) enum Event {
     Started,
     /// The result of an order.
     Done(Result<(), String>),
-    /// The fabric could not be started.
+    /// The sandbox could not be started.
     Failed(String),
 }
 

@@ -1,7 +1,7 @@
-//! `sandbox-fabric`, the host process that supervises a fabric.
+//! `sandbox-supervisor`, the host process that supervises a sandbox.
 //!
 //! Its standard input is a socket to the process that started it. It reads the specification there
-//! and writes one answer. When the socket closes, it stops the fabric.
+//! and writes one answer. When the socket closes, it stops the sandbox.
 
 use std::fs;
 use std::io::{self, BufRead as _, BufReader, Write as _};
@@ -26,7 +26,7 @@ use crate::error::{Context as _, Error, Result};
 use crate::ids::IdMap;
 use crate::node::EnableUnit;
 use crate::process::Process;
-use crate::spec::FabricSpec;
+use crate::spec::SandboxSpec;
 use crate::{cgroup, sys};
 
 /// A request to the supervisor: one line of JSON per connection.
@@ -38,18 +38,18 @@ pub(super) enum Request {
     Kill(String),
     /// Answer once the nodes that have ended are noted, or booted again.
     Settle,
-    /// End the fabric.
+    /// End the sandbox.
     Stop,
 }
 
 /// The answer, one line of JSON.
 pub(super) type Answer = std::result::Result<(), String>;
 
-/// How long to wait for the session's previous fabric to release the lock.
+/// How long to wait for the session's previous sandbox to release the lock.
 const LOCK_LIMIT: Duration = Duration::from_secs(2);
 
 struct Supervisor {
-    spec: FabricSpec,
+    spec: SandboxSpec,
     state: State,
     link: Link,
     child: Pid,
@@ -61,10 +61,10 @@ struct Supervisor {
     started: bool,
 }
 
-/// The applet `sandbox-fabric`.
+/// The applet `sandbox-supervisor`.
 pub(crate) fn run(enable_unit: EnableUnit) -> ExitCode {
     let Ok(lifeline) = sys::inherited(0).map(UnixStream::from) else {
-        eprintln!("sandbox-fabric is an internal command of kubedrill");
+        eprintln!("sandbox-supervisor is an internal command of kubedrill");
         return ExitCode::FAILURE;
     };
     // Start a new session, so that Ctrl-C reaches only the process that started us.
@@ -104,8 +104,8 @@ fn start(lifeline: &UnixStream, enable_unit: EnableUnit) -> Result<(Supervisor, 
     BufReader::new(lifeline)
         .read_line(&mut line)
         .context("read the specification")?;
-    let mut spec: FabricSpec = serde_json::from_str(&line).context("parse the specification")?;
-    // Resolve `/proc/self/exe` now: it points into this mount namespace, which the fabric leaves.
+    let mut spec: SandboxSpec = serde_json::from_str(&line).context("parse the specification")?;
+    // Resolve `/proc/self/exe` now: it points into this mount namespace, which the sandbox leaves.
     if let Ok(program) = fs::canonicalize(&spec.program) {
         spec.program = program;
     }
@@ -114,8 +114,8 @@ fn start(lifeline: &UnixStream, enable_unit: EnableUnit) -> Result<(Supervisor, 
     let lock = lock(&spec.session_dir)?;
     state::clear(&spec.session_dir);
     let directory = fs::File::open(&spec.session_dir).context("open the session's directory")?;
-    let listener = UnixListener::bind(state::short_path(&directory, "fabric.sock"))
-        .context("create the fabric's socket")?;
+    let listener = UnixListener::bind(state::short_path(&directory, "sandbox.sock"))
+        .context("create the sandbox's socket")?;
     let started = launch(&spec, &ids, enable_unit);
     let (child, inside, link) = match started {
         Ok(parts) => parts,
@@ -154,8 +154,12 @@ fn start(lifeline: &UnixStream, enable_unit: EnableUnit) -> Result<(Supervisor, 
     ))
 }
 
-/// Forks the fabric's PID 1 and writes its user map.
-fn launch(spec: &FabricSpec, ids: &IdMap, enable_unit: EnableUnit) -> Result<(Pid, Process, Link)> {
+/// Forks the sandbox's PID 1 and writes its user map.
+fn launch(
+    spec: &SandboxSpec,
+    ids: &IdMap,
+    enable_unit: EnableUnit,
+) -> Result<(Pid, Process, Link)> {
     let scope = cgroup::enter_scope();
     let (ours, theirs) = Link::pair().context("create a connection")?;
     let namespaces = CloneFlags::CLONE_NEWUSER
@@ -169,7 +173,7 @@ fn launch(spec: &FabricSpec, ids: &IdMap, enable_unit: EnableUnit) -> Result<(Pi
         sys::fork_into(namespaces).map_err(|error| super::preflight::explain("user", &error))?;
     let Some(pid) = forked else {
         drop(ours);
-        // Standard input is the starter's lifeline; the fabric must not hold it.
+        // Standard input is the starter's lifeline; the sandbox must not hold it.
         if let Ok(null) = fs::File::open("/dev/null") {
             let _ = nix::unistd::dup2_stdin(&null);
         }
@@ -186,22 +190,22 @@ fn launch(spec: &FabricSpec, ids: &IdMap, enable_unit: EnableUnit) -> Result<(Pi
     let mapped = match ours.receive::<Event>() {
         Ok(Some((Event::WantsMap, _))) => ids.write(pid).context("write the lab's user map"),
         Ok(Some((Event::Failed(text), _))) => Err(Error::Child(text)),
-        _ => Err(Error::Child("the fabric exited during startup".to_owned())),
+        _ => Err(Error::Child("the sandbox exited during startup".to_owned())),
     };
     mapped.map_err(give_up)?;
     if let Some(scope) = scope {
         cgroup::hand_over(&scope, pid, ids.root()).map_err(give_up)?;
     }
     ours.send(&Command::Go, None)
-        .context("release the fabric")
+        .context("release the sandbox")
         .map_err(give_up)?;
     let inside = Process::now(pid)
-        .ok_or_else(|| Error::Child("the fabric exited during startup".to_owned()))
+        .ok_or_else(|| Error::Child("the sandbox exited during startup".to_owned()))
         .map_err(give_up)?;
     Ok((child, inside, ours))
 }
 
-fn make_directories(spec: &FabricSpec, ids: &IdMap) -> Result<()> {
+fn make_directories(spec: &SandboxSpec, ids: &IdMap) -> Result<()> {
     let make = |path: &Path, mode: u32| {
         fs::DirBuilder::new()
             .recursive(true)
@@ -224,7 +228,7 @@ fn make_directories(spec: &FabricSpec, ids: &IdMap) -> Result<()> {
     Ok(())
 }
 
-/// Makes sure that a session has one fabric at most.
+/// Makes sure that a session has one sandbox at most.
 fn lock(session_dir: &Path) -> Result<Flock<fs::File>> {
     let file = fs::OpenOptions::new()
         .create(true)
@@ -237,7 +241,7 @@ fn lock(session_dir: &Path) -> Result<Flock<fs::File>> {
     loop {
         match Flock::lock(file, FlockArg::LockExclusiveNonblock) {
             Ok(lock) => return Ok(lock),
-            // The session's previous fabric may still be shutting down.
+            // The session's previous sandbox may still be shutting down.
             Err((unlocked, _)) if Instant::now() < deadline => {
                 file = unlocked;
                 std::thread::sleep(Duration::from_millis(5));
@@ -254,7 +258,7 @@ fn lock(session_dir: &Path) -> Result<Flock<fs::File>> {
 }
 
 impl Supervisor {
-    /// Serves requests until the parent is gone, a stop is requested, or the fabric exits.
+    /// Serves requests until the parent is gone, a stop is requested, or the sandbox exits.
     fn serve(&mut self) -> Result<()> {
         loop {
             let busy = self.waiting.is_some();
@@ -283,12 +287,12 @@ impl Supervisor {
         }
     }
 
-    /// Handles an event from the fabric. Returns whether to keep serving.
+    /// Handles an event from the sandbox. Returns whether to keep serving.
     fn hear_inside(&mut self) -> Result<bool> {
         let Some((event, pid)) = self
             .link
             .receive::<Event>()
-            .context("read from the fabric")?
+            .context("read from the sandbox")?
         else {
             return Ok(false);
         };
@@ -299,7 +303,7 @@ impl Supervisor {
                 self.started = true;
                 self.state
                     .write(&self.spec.session_dir)
-                    .context("write the fabric's state")?;
+                    .context("write the sandbox's state")?;
                 answer(&self.lifeline, &Ok(())).context("reply to the parent process")?;
             }
             Event::Done(outcome) => {
@@ -323,7 +327,7 @@ impl Supervisor {
         }
         self.state
             .write(&self.spec.session_dir)
-            .context("write the fabric's state")
+            .context("write the sandbox's state")
     }
 
     /// Handles a client's request. Returns whether to keep serving.
@@ -348,12 +352,12 @@ impl Supervisor {
         };
         self.link
             .send(&order, None)
-            .context("write to the fabric")?;
+            .context("write to the sandbox")?;
         self.waiting = Some(stream);
         Ok(true)
     }
 
-    /// Kills the fabric. Its PID 1 exits last, so waiting for it waits for everything.
+    /// Kills the sandbox. Its PID 1 exits last, so waiting for it waits for everything.
     fn end(&mut self) {
         let _ = kill(self.child, Signal::SIGKILL);
         let _ = waitpid(self.child, None);

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use super::supervisor::Request;
-use super::{Fabric, NodeState};
+use super::{NodeState, Sandbox};
 use crate::error::{Error, Result};
 use crate::node::open_path;
 use crate::paths::SHUTDOWN_MARKER;
@@ -36,7 +36,7 @@ impl Boot {
     }
 }
 
-impl Fabric {
+impl Sandbox {
     /// The current run of a node; `None` if the node is down.
     pub fn boot(&self, node: &str) -> Result<Option<Boot>> {
         let state = self.state()?;
@@ -63,7 +63,7 @@ impl Fabric {
         }
         self.ask(&Request::Settle)?;
         let state = self.node_state(&boot.node);
-        // After a reset, another fabric runs in the same directory.
+        // After a reset, another sandbox runs in the same directory.
         if !boot.supervisor.is_alive() {
             return Err(Error::NotRunning(self.session_dir.clone()));
         }

@@ -9,19 +9,19 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
-use sandbox::{Exec, Fabric, FabricSpec, File, HostBind, NodeSpec, NodeState};
+use sandbox::{Exec, File, HostBind, NodeSpec, NodeState, Sandbox, SandboxSpec};
 
 /// Where the program is when the tests run as another user.
 const PROGRAM: &str = "KUBEDRILL_TEST_PROGRAM";
-/// The session directory of `keeps_a_fabric`.
+/// The session directory of `keeps_a_sandbox`.
 const SESSION: &str = "KUBEDRILL_TEST_SESSION";
 
 fn program() -> PathBuf {
     std::env::var_os(PROGRAM).map_or_else(|| env!("CARGO_BIN_EXE_kubedrill").into(), PathBuf::from)
 }
 
-fn spec(session: &Path) -> FabricSpec {
-    let mut spec = FabricSpec::new(session);
+fn spec(session: &Path) -> SandboxSpec {
+    let mut spec = SandboxSpec::new(session);
     spec.program = program();
     for (name, number) in [("controlplane", 150), ("node01", 160)] {
         let mut node = NodeSpec::new(name, spec.subnet.host(number));
@@ -35,8 +35,8 @@ fn spec(session: &Path) -> FabricSpec {
     spec
 }
 
-fn run(fabric: &Fabric, node: &str, exec: &Exec) -> Output {
-    fabric
+fn run(sandbox: &Sandbox, node: &str, exec: &Exec) -> Output {
+    sandbox
         .command(node, exec)
         .expect("a command")
         .stdin(Stdio::null())
@@ -44,8 +44,8 @@ fn run(fabric: &Fabric, node: &str, exec: &Exec) -> Output {
         .expect("output")
 }
 
-fn bash(fabric: &Fabric, node: &str, script: &str) -> String {
-    let output = run(fabric, node, &Exec::bash(script));
+fn bash(sandbox: &Sandbox, node: &str, script: &str) -> String {
+    let output = run(sandbox, node, &Exec::bash(script));
     let both = [output.stdout, output.stderr].concat();
     String::from_utf8_lossy(&both).into_owned()
 }
@@ -88,30 +88,30 @@ fn await_none(session: &Path) {
 fn two_nodes_boot_talk_stop_and_boot_again() {
     let dir = tempfile::tempdir().expect("a directory");
     let session = dir.path().join("session");
-    let fabric = Fabric::start(&spec(&session)).expect("a fabric");
-    assert_eq!(fabric.nodes(), ["controlplane", "node01"]);
+    let sandbox = Sandbox::start(&spec(&session)).expect("a sandbox");
+    assert_eq!(sandbox.nodes(), ["controlplane", "node01"]);
     let told = bash(
-        &fabric,
+        &sandbox,
         "node01",
         "hostname; id -u; pwd; echo $HOME; cat /etc/kubernetes/secret",
     );
     assert_eq!(told, "node01\n0\n/root\n/root\nhush\n");
     assert_eq!(
-        run(&fabric, "node01", &Exec::bash("exit 7")).status.code(),
+        run(&sandbox, "node01", &Exec::bash("exit 7")).status.code(),
         Some(7)
     );
     assert_eq!(
-        run(&fabric, "node01", &Exec::bash("kill -9 $$"))
+        run(&sandbox, "node01", &Exec::bash("kill -9 $$"))
             .status
             .code(),
         Some(137)
     );
-    let absent = run(&fabric, "node01", &Exec::new(["no-such-program"]));
+    let absent = run(&sandbox, "node01", &Exec::new(["no-such-program"]));
     assert_eq!(absent.status.code(), Some(127));
     assert!(String::from_utf8_lossy(&absent.stderr).contains("executable file not found in $PATH"));
 
     // One node listens; the other one and the host's side of the network reach it.
-    let mut server = fabric
+    let mut server = sandbox
         .command(
             "controlplane",
             &Exec::new([
@@ -127,11 +127,11 @@ fn two_nodes_boot_talk_stop_and_boot_again() {
         .expect("a server");
     let get = "exec 3<>/dev/tcp/192.168.10.150/8000; printf 'GET /version HTTP/1.0\\r\\n\\r\\n' >&3; head -1 <&3";
     crate::etcdctl_side_by_side::wait_for("an answer", || {
-        bash(&fabric, "node01", get).contains("200 OK")
+        bash(&sandbox, "node01", get).contains("200 OK")
     });
     let mut outside = Command::new("bash");
     outside.args(["-c", get]);
-    let seen = fabric
+    let seen = sandbox
         .enter_network(&outside)
         .expect("a command")
         .output()
@@ -148,15 +148,15 @@ fn two_nodes_boot_talk_stop_and_boot_again() {
     server.kill().expect("kill");
     server.wait().expect("wait");
     let gone = bash(
-        &fabric,
+        &sandbox,
         "controlplane",
         "sleep 0.2; pgrep -fc listen-client-url[s]",
     );
     assert_eq!(gone.trim(), "0", "killing the command kills what it ran");
 
-    let other = Fabric::attach(&session).expect("attach").expect("it runs");
+    let other = Sandbox::attach(&session).expect("attach").expect("it runs");
     assert!(matches!(
-        Fabric::start(&spec(&session)),
+        Sandbox::start(&spec(&session)),
         Err(sandbox::Error::AlreadyRunning { .. })
     ));
     other
@@ -170,7 +170,7 @@ fn two_nodes_boot_talk_stop_and_boot_again() {
     assert_eq!(text, "text");
 
     // The card of a machine is the same after a reboot, for those who know its address.
-    let card = bash(&fabric, "node01", "cat /sys/class/net/eth0/address");
+    let card = bash(&sandbox, "node01", "cat /sys/class/net/eth0/address");
     assert!(card.starts_with("02:42:"), "{card}");
     other.kill_node("node01").expect("kill");
     assert_eq!(other.node_state("node01").expect("state"), NodeState::Down);
@@ -181,21 +181,21 @@ fn two_nodes_boot_talk_stop_and_boot_again() {
     other.reboot("node01").expect("reboot");
     assert_eq!(
         bash(
-            &fabric,
+            &sandbox,
             "node01",
             "cat '/opt/a b/c'; ping -c1 x 2>/dev/null; hostname"
         ),
         "textnode01\n"
     );
     assert_eq!(
-        bash(&fabric, "node01", "cat /sys/class/net/eth0/address"),
+        bash(&sandbox, "node01", "cat /sys/class/net/eth0/address"),
         card
     );
     other.stop().expect("stop");
-    assert!(Fabric::attach(&session).expect("attach").is_none());
+    assert!(Sandbox::attach(&session).expect("attach").is_none());
     await_none(&session);
 
-    let again = Fabric::start(&spec(&session)).expect("the same session again");
+    let again = Sandbox::start(&spec(&session)).expect("the same session again");
     assert_eq!(bash(&again, "node01", "cat '/opt/a b/c'"), "text");
     drop(again);
     await_none(&session);
@@ -209,16 +209,16 @@ fn links_in_a_node_do_not_lead_out_of_it() {
     let canary = dir.path().join("canary");
     fs::write(&canary, "host").expect("write");
     let session = dir.path().join("session");
-    let fabric = Fabric::start(&spec(&session)).expect("a fabric");
+    let sandbox = Sandbox::start(&spec(&session)).expect("a sandbox");
     let target = canary.display();
     bash(
-        &fabric,
+        &sandbox,
         "node01",
         &format!(
             "ln -s {target} /opt/link; ln -s ../../../../../../../.. /opt/up; ln -sf {target} /etc/hostname; rm -rf /home; ln -s /opt /home; mkfifo /opt/fifo"
         ),
     );
-    let open = |path: &str| fabric.open_in_node("node01", Path::new(path));
+    let open = |path: &str| sandbox.open_in_node("node01", Path::new(path));
     assert!(open("/opt/link").is_err());
     assert!(open(&format!("/opt/up{target}")).is_err());
     assert!(
@@ -226,14 +226,14 @@ fn links_in_a_node_do_not_lead_out_of_it() {
         "up ends at the node's root"
     );
     assert!(open("/opt/fifo").is_ok(), "and a FIFO does not block");
-    let path = fabric
+    let path = sandbox
         .node_path("node01", Path::new("/home/x"))
         .expect("a path");
-    assert_eq!(path, fabric.node_root("node01").join("opt/x"));
+    assert_eq!(path, sandbox.node_root("node01").join("opt/x"));
     // A reboot writes into the node's tree; it must not follow such links either.
-    fabric.reboot("node01").expect("reboot");
+    sandbox.reboot("node01").expect("reboot");
     assert_eq!(fs::read_to_string(&canary).expect("read"), "host");
-    fabric.stop().expect("stop");
+    sandbox.stop().expect("stop");
     sandbox::remove_session(&session).expect("remove");
 }
 
@@ -252,7 +252,7 @@ fn removing_everything_in_a_node_harms_nothing_outside() {
         read_only: true,
     };
     wanted.nodes[0].binds.push(bound);
-    let fabric = Fabric::start(&wanted).expect("a fabric");
+    let sandbox = Sandbox::start(&wanted).expect("a sandbox");
     fs::write(session.join("canary"), "host").expect("write");
     let count = |path: &str| fs::read_dir(path).expect("a directory").count();
     let before = (count("/usr/bin"), count("/etc"), count("/"));
@@ -260,7 +260,7 @@ fn removing_everything_in_a_node_harms_nothing_outside() {
 
     // What root of the node might try before that.
     let tries = bash(
-        &fabric,
+        &sandbox,
         "controlplane",
         "mount -o remount,rw,bind /usr/local/lib/kubedrill/kubedrill && echo B''AD remount
          mount -o remount,rw,bind /usr/local/lib/kubedrill && echo B''AD remount
@@ -278,12 +278,12 @@ fn removing_everything_in_a_node_harms_nothing_outside() {
     assert!(!tries.contains("BAD"), "{tries}");
     assert!(tries.contains("canary"), "{tries}");
     assert!(
-        !tries.contains("sandbox-fabric"),
+        !tries.contains("sandbox-supervisor"),
         "the host's processes are not seen: {tries}"
     );
 
     run(
-        &fabric,
+        &sandbox,
         "controlplane",
         &Exec::new(["rm", "-rf", "--no-preserve-root", "/"]),
     );
@@ -302,11 +302,11 @@ fn removing_everything_in_a_node_harms_nothing_outside() {
         );
     }
     assert_eq!(
-        bash(&fabric, "node01", "hostname"),
+        bash(&sandbox, "node01", "hostname"),
         "node01\n",
         "the other node lives"
     );
-    fabric.stop().expect("it can still be stopped");
+    sandbox.stop().expect("it can still be stopped");
     await_none(&session);
     sandbox::remove_session(&session).expect("remove");
 }
@@ -323,8 +323,8 @@ fn the_hosts_keyring_is_not_a_nodes() {
     let ask = format!("print syscall({keyctl}, 0, -3, 0), qq(\\n);");
     let join = format!("$| = 1; syscall({keyctl}, 1, 0, 0, 0, 0); {ask} exec @ARGV");
     let dir = tempfile::tempdir().expect("a directory");
-    let fabric = Fabric::start(&spec(&dir.path().join("session"))).expect("the nodes boot");
-    let inside = fabric
+    let sandbox = Sandbox::start(&spec(&dir.path().join("session"))).expect("the nodes boot");
+    let inside = sandbox
         .command("controlplane", &Exec::new(["perl", "-e", &ask]))
         .expect("a command");
     let output = Command::new("perl")
@@ -346,13 +346,13 @@ fn many_users_may_not_have_more_processes_than_all_together() {
     let dir = tempfile::tempdir().expect("a directory");
     let mut spec = spec(&dir.path().join("session"));
     spec.max_processes = 150;
-    let fabric = Fabric::start(&spec).expect("the nodes boot");
+    let sandbox = Sandbox::start(&spec).expect("the nodes boot");
     let fork = |users: &str| {
         let script = format!(
             "for u in {users}; do timeout 3 setpriv --reuid $u --regid $u --clear-groups \
              bash -c 'for i in $(seq 60); do sleep 100 & done'; done; kill -9 -1"
         );
-        bash(&fabric, "controlplane", &script)
+        bash(&sandbox, "controlplane", &script)
     };
     let refused = "Resource temporarily unavailable";
     let alone = fork("901");
@@ -361,14 +361,14 @@ fn many_users_may_not_have_more_processes_than_all_together() {
     assert!(together.contains(refused), "{together}");
 }
 
-/// Not a test: a process that starts a fabric and waits to be killed.
+/// Not a test: a process that starts a sandbox and waits to be killed.
 #[test]
 #[ignore = "run by the tests that kill it"]
-fn keeps_a_fabric() {
+fn keeps_a_sandbox() {
     let Some(session) = std::env::var_os(SESSION).map(PathBuf::from) else {
         return;
     };
-    let _fabric = Fabric::start(&spec(&session)).expect("a fabric");
+    let _sandbox = Sandbox::start(&spec(&session)).expect("a sandbox");
     println!("up");
     std::thread::sleep(Duration::from_secs(60));
 }
@@ -377,7 +377,7 @@ fn keeper(session: &Path) -> Child {
     Command::new(std::env::current_exe().expect("this program"))
         .args([
             "--exact",
-            &name_of("keeps_a_fabric"),
+            &name_of("keeps_a_sandbox"),
             "--ignored",
             "--nocapture",
         ])
@@ -409,27 +409,27 @@ fn killed_at_any_moment_nothing_stays() {
         keeper.kill().expect("kill");
         keeper.wait().expect("wait");
         await_none(&session);
-        assert!(Fabric::attach(&session).expect("attach").is_none());
+        assert!(Sandbox::attach(&session).expect("attach").is_none());
     }
-    // Then the fabric's own processes, from outside.
+    // Then the sandbox's own processes, from outside.
     for victim in ["supervisor", "inside"] {
         let mut keeper = keeper(&session);
         let deadline = Instant::now() + Duration::from_secs(20);
-        while Fabric::attach(&session).expect("attach").is_none() {
-            assert!(Instant::now() < deadline, "the fabric did not come up");
+        while Sandbox::attach(&session).expect("attach").is_none() {
+            assert!(Instant::now() < deadline, "the sandbox did not come up");
             std::thread::sleep(Duration::from_millis(5));
         }
-        let state = fs::read_to_string(session.join("fabric.json")).expect("the state");
+        let state = fs::read_to_string(session.join("sandbox.json")).expect("the state");
         let state: serde_json::Value = serde_json::from_str(&state).expect("JSON");
         let pid = state[victim]["pid"].as_u64().expect("a process ID");
         testkit::signal(pid as u32, "KILL");
         await_none(&session);
-        assert!(Fabric::attach(&session).expect("attach").is_none());
+        assert!(Sandbox::attach(&session).expect("attach").is_none());
         keeper.kill().expect("kill");
         keeper.wait().expect("wait");
     }
-    let fabric = Fabric::start(&spec(&session)).expect("the session still boots");
-    fabric.stop().expect("stop");
+    let sandbox = Sandbox::start(&spec(&session)).expect("the session still boots");
+    sandbox.stop().expect("stop");
     sandbox::remove_session(&session).expect("remove");
 }
 
@@ -444,30 +444,30 @@ fn units_run_as_with_systemd() {
         .files
         .push(File::new("/etc/systemd/system/tick.service", unit));
     wanted.nodes[0].units.push("tick.service".to_owned());
-    let fabric = Fabric::start(&wanted).expect("a fabric");
+    let sandbox = Sandbox::start(&wanted).expect("a sandbox");
     let node = "controlplane";
     assert_eq!(
         bash(
-            &fabric,
+            &sandbox,
             node,
             "systemctl is-active tick; systemctl is-enabled tick"
         ),
         "active\nenabled\n"
     );
-    let log = bash(&fabric, node, "sleep 0.1; journalctl -u tick --no-pager");
+    let log = bash(&sandbox, node, "sleep 0.1; journalctl -u tick --no-pager");
     assert!(
         log.contains("systemd[1]: Started tick.service - Ticks.\n"),
         "{log}"
     );
     assert!(log.contains(" sh[") && log.contains("]: tick\n"), "{log}");
     let restarted = bash(
-        &fabric,
+        &sandbox,
         node,
         "kill -9 $(systemctl show -p MainPID --value tick); sleep 0.4; systemctl show -p NRestarts tick; systemctl is-active tick",
     );
     assert_eq!(restarted, "NRestarts=1\nactive\n");
     let stopped = bash(
-        &fabric,
+        &sandbox,
         node,
         "systemctl stop tick; systemctl is-active tick; systemctl status tick | sed -n 3p",
     );
@@ -476,7 +476,7 @@ fn units_run_as_with_systemd() {
         "{stopped}"
     );
     let told = bash(
-        &fabric,
+        &sandbox,
         node,
         "systemctl disable tick; systemctl start absent; echo $?; systemctl status absent; echo $?",
     );
@@ -487,18 +487,18 @@ fn units_run_as_with_systemd() {
          Unit absent.service could not be found.\n"
     );
     let sudo = bash(
-        &fabric,
+        &sandbox,
         node,
         "sudo -i WORD=x sh -c 'echo $WORD $PWD'; sudo nothing",
     );
     assert_eq!(sudo, "x /root\nsudo: nothing: command not found\n");
     let ssh = bash(
-        &fabric,
+        &sandbox,
         node,
         "cd /opt; ssh node01 'hostname; pwd; exit 3'; echo $?",
     );
     assert_eq!(ssh, "node01\n/root\n3\n");
-    fabric.stop().expect("stop");
+    sandbox.stop().expect("stop");
     sandbox::remove_session(&session).expect("remove");
 }
 

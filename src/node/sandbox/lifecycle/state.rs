@@ -1,4 +1,4 @@
-//! The state file of a running fabric, by which other processes find it.
+//! The state file of a running sandbox, by which other processes find it.
 
 use std::fs;
 use std::io;
@@ -22,7 +22,7 @@ pub(crate) struct NodeEntry {
 pub(crate) struct State {
     /// On the host.
     pub(crate) supervisor: Process,
-    /// The first process of the fabric's namespaces.
+    /// The first process of the sandbox's namespaces.
     pub(crate) inside: Process,
     /// In the order of the specification.
     pub(crate) nodes: Vec<NodeEntry>,
@@ -31,24 +31,24 @@ pub(crate) struct State {
 }
 
 pub(super) fn state_path(session_dir: &Path) -> PathBuf {
-    session_dir.join("fabric.json")
+    session_dir.join("sandbox.json")
 }
 
 pub(super) fn control_path(session_dir: &Path) -> PathBuf {
-    session_dir.join("fabric.sock")
+    session_dir.join("sandbox.sock")
 }
 
 pub(super) fn lock_path(session_dir: &Path) -> PathBuf {
-    session_dir.join("fabric.lock")
+    session_dir.join("sandbox.lock")
 }
 
 impl State {
-    /// The kubedrill binary that runs the fabric, even if its file has been replaced or deleted.
+    /// The kubedrill binary that runs the sandbox, even if its file has been replaced or deleted.
     pub(crate) fn program(&self) -> PathBuf {
         PathBuf::from(format!("/proc/{}/exe", self.supervisor.pid))
     }
 
-    /// Reads the state of a running fabric; `None` if the file is missing or stale.
+    /// Reads the state of a running sandbox; `None` if the file is missing or stale.
     pub(crate) fn read(session_dir: &Path) -> io::Result<Option<State>> {
         let text = match fs::read(state_path(session_dir)) {
             Ok(text) => text,

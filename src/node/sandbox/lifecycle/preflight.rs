@@ -1,4 +1,4 @@
-//! Checks in advance whether the host allows this user to create a fabric.
+//! Checks in advance whether the host allows this user to create a sandbox.
 
 use std::fs;
 use std::io;
@@ -100,7 +100,7 @@ pub(super) fn check(program: &std::path::Path) -> Result<(), Preflight> {
     })
 }
 
-/// Tries what a fabric needs: namespaces, a user map, a mount and a new `/proc`. On failure, prints
+/// Tries what a sandbox needs: namespaces, a user map, a mount and a new `/proc`. On failure, prints
 /// the step and the reason to standard error.
 pub(crate) fn trial() -> std::process::ExitCode {
     match try_all() {
