@@ -12,7 +12,7 @@ use std::sync::mpsc;
 use std::time::SystemTime;
 use std::{fs, io};
 
-use notify::Watcher as _;
+use notify::{EventKind, Watcher as _, event::AccessKind};
 use serde_json::{Value, json};
 
 use crate::support::{Ended, Home, PATIENCE, Running, program, run};
@@ -122,7 +122,10 @@ impl User {
         let mut touched = Vec::new();
         loop {
             let event = self.events.recv_timeout(PATIENCE).expect("an event");
-            match event.expect("inotify works").paths {
+            let event = event.expect("inotify works");
+            match event.paths {
+                // A child that another test forked while the canary was written closes it late.
+                _ if matches!(event.kind, EventKind::Access(AccessKind::Close(_))) => {}
                 paths if paths.contains(&sentinel) => break,
                 paths => touched.extend(paths),
             }
