@@ -71,7 +71,9 @@ impl Member {
         loop {
             let member = Self::start(&[]);
             let wide = |id: &String| id.as_str() >= "8" && !id[12..].starts_with(['0', '8']);
-            if member.ids().iter().all(wide) {
+            // New members must be able to draw a larger ID than this one.
+            let ids = member.ids();
+            if ids.iter().all(wide) && ids[0].as_str() < "e" {
                 return member;
             }
         }
