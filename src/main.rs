@@ -17,7 +17,7 @@ const LABS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/labs.rs"));
 /// Looks up an applet by name.
 fn applet(name: &OsStr) -> Option<Applet> {
     Some(match name.to_str()? {
-        "apt" | "apt-cache" | "apt-get" => depot::run_apt,
+        "apt" | "apt-cache" | "apt-get" => mirror::run_apt,
         "containerd" => runtime::run,
         "coredns" | "dig" | "host" | "nslookup" => coredns::run,
         "crictl" => crictl::run,
@@ -29,7 +29,7 @@ fn applet(name: &OsStr) -> Option<Applet> {
         "kube-proxy" => kube_proxy::run,
         "kube-scheduler" => scheduler::run,
         "kubeadm" => |args| kubeadm::run(args, render_addon),
-        "kubectl" => |args| kubectl::run(args, depot::manifest),
+        "kubectl" => |args| kubectl::run(args, mirror::manifest),
         "kubelet" => kubelet::run_kubelet,
         "kernel-features" => network::run_kernel_features,
         "load-balancer" => load_balancer::run,
@@ -58,7 +58,7 @@ fn applet(name: &OsStr) -> Option<Applet> {
         "sandbox-init" => systemd::run_init,
         "sandbox-enter" => |args| node_tools::run_server(&args).unwrap_or_else(|| sandbox(args)),
         "sandbox-supervisor" | "sandbox-container" => sandbox,
-        "busybox" => applets::run,
+        "busybox" => image_programs::run,
         "grade-inside" => cli::run_grader,
         "render-templates" => cli::run_template_worker,
         _ => return None,
@@ -67,13 +67,13 @@ fn applet(name: &OsStr) -> Option<Applet> {
 
 /// Gives kubeadm the manifests that labs install.
 fn render_addon(name: &str, settings: &kubeadm::AddonSettings<'_>) -> Vec<String> {
-    let settings = depot::addons::Settings {
+    let settings = mirror::addons::Settings {
         version: settings.version,
         coredns_version: settings.coredns_version,
         api_server: settings.api_server,
         pod_subnet: settings.pod_subnet,
     };
-    let manifests = depot::addons::MANIFESTS.iter();
+    let manifests = mirror::addons::MANIFESTS.iter();
     let manifests = manifests.filter(|manifest| manifest.addon == name);
     manifests
         .map(|manifest| manifest.render(&settings))
@@ -90,11 +90,11 @@ fn etcd(args: Vec<OsString>) -> ExitCode {
 
 /// Runs one of etcd's programs as the selected release line.
 fn in_etcd_line(run: Applet, args: Vec<OsString>) -> ExitCode {
-    if let Err(error) = etcd_line::select() {
+    if let Err(error) = etcd_version::select() {
         eprintln!("kubedrill: {error}");
         return ExitCode::from(2);
     }
-    if std::env::var_os(etcd_line::VARIABLE).is_some() {
+    if std::env::var_os(etcd_version::VARIABLE).is_some() {
         // A release's launcher starts us under the file's name, which `pgrep etcd` would miss.
         let _ = std::fs::write("/proc/self/comm", args[0].as_encoded_bytes());
     }
@@ -150,9 +150,9 @@ fn main() -> ExitCode {
             return cli::run_lab_command(args);
         }
         // The images' programs run only through links: `kubedrill pause` must not hang.
-        if called.to_str().is_some_and(applets::exists) {
+        if called.to_str().is_some_and(image_programs::exists) {
             args[0] = called;
-            return run_applet(applets::run, args);
+            return run_applet(image_programs::run, args);
         }
         if let Some(run) = applet(&called) {
             args[0] = called;

@@ -18,7 +18,7 @@ use toml::{Table, Value};
 /// `base/net` and `base/testkit`.
 const ARROWS: &[(&str, &[&str])] = &[
     ("base/go", &[]),
-    ("base/etcd_line", &[]),
+    ("base/etcd_version", &[]),
     ("base/logfile", &["base/go"]),
     ("base/net", &["base/go"]),
     ("base/testkit", &[]),
@@ -28,14 +28,14 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("etcd/wal", &["etcd/vfs", "etcd/wire"]),
     (
         "etcd/mvcc",
-        &["base/etcd_line", "etcd/bolt", "etcd/vfs", "etcd/wire"],
+        &["base/etcd_version", "etcd/bolt", "etcd/vfs", "etcd/wire"],
     ),
     (
         "etcd/server",
         &[
             "base/go",
             "base/logfile",
-            "base/etcd_line",
+            "base/etcd_version",
             "base/net",
             "etcd/bolt",
             "etcd/mvcc",
@@ -48,7 +48,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         "etcd/ctl",
         &[
             "base/go",
-            "base/etcd_line",
+            "base/etcd_version",
             "base/net",
             "etcd/bolt",
             "etcd/mvcc",
@@ -126,10 +126,13 @@ const ARROWS: &[(&str, &[&str])] = &[
     ),
     (
         "node/image",
-        &["base/go", "base/etcd_line", "base/net", "kube/api"],
+        &["base/go", "base/etcd_version", "base/net", "kube/api"],
     ),
-    ("node/applets", &["base/go", "base/net", "node/depot"]),
-    ("node/depot", &["base/etcd_line"]),
+    (
+        "node/image_programs",
+        &["base/go", "base/net", "node/mirror"],
+    ),
+    ("node/mirror", &["base/etcd_version"]),
     ("node/sandbox", &[]),
     ("node/systemd", &["node/sandbox", "node/tools"]),
     ("node/tools", &["node/sandbox"]),
@@ -187,7 +190,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "kube/api",
             "kube/client",
             "kube/component",
-            "node/depot",
+            "node/mirror",
             "node/network",
             "node/sandbox",
         ],
@@ -235,11 +238,11 @@ const ARROWS: &[(&str, &[&str])] = &[
             "node/sandbox",
         ],
     ),
-    ("lab/format", &["base/etcd_line", "kube/api"]),
+    ("lab/format", &["base/etcd_version", "kube/api"]),
     (
         "lab/engine",
         &[
-            "base/etcd_line",
+            "base/etcd_version",
             "base/go",
             "etcd/bolt",
             "etcd/wal",
@@ -247,7 +250,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "kube/pki",
             "lab/format",
             "lab/grade",
-            "node/depot",
+            "node/mirror",
             "node/image",
             "node/sandbox",
         ],

@@ -1,6 +1,6 @@
 //! `containerd` on a node, through the CRI. Each test boots a node and runs itself again inside.
 
-mod built_referees;
+mod built_references;
 mod containers;
 mod lifecycle;
 mod node;

@@ -26,7 +26,7 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use etcd_line::Line;
+use etcd_version::Line;
 use serde_json::Value;
 use testkit::Transcript;
 

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 use std::{fs, panic, thread};
 
-use etcd_line::Line::{self, V3_5, V3_6, V3_7};
+use etcd_version::Line::{self, V3_5, V3_6, V3_7};
 use serde_json::json;
 use testkit::Transcript;
 
@@ -333,7 +333,11 @@ fn feature_gates_and_the_console_log_take_effect() {
 #[test]
 fn an_unknown_line_is_refused() {
     let mut etcdctl = Side::Ours.program("etcdctl");
-    let ended = run(etcdctl.arg("version").env(etcd_line::VARIABLE, "3.8"), "").expect(2);
+    let ended = run(
+        etcdctl.arg("version").env(etcd_version::VARIABLE, "3.8"),
+        "",
+    )
+    .expect(2);
     assert!(
         ended.stderr.contains("expected one of 3.5, 3.6, 3.7"),
         "{}",
@@ -341,7 +345,7 @@ fn an_unknown_line_is_refused() {
     );
 }
 
-mod built_referees {
+mod built_references {
     use super::*;
 
     #[test]

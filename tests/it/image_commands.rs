@@ -63,13 +63,13 @@ fn images_are_loaded_listed_and_removed_around_a_killed_load() {
         .stdout(contains("hashicorp/http-echo"));
 }
 
-mod built_referees {
+mod built_references {
     use std::process::Command;
 
     use crate::support::{Home, UNTIL_OK, program, run};
 
     #[test]
-    #[ignore = "needs root, `uidmap` and `.ci/image-referees`"]
+    #[ignore = "needs root, `uidmap` and `.ci/image-references`"]
     fn debians_programs_are_pulled_and_run_with_each_kind_of_user_map() {
         // The last column is the user of nginx's workers.
         for (user, range, worker) in [

@@ -23,7 +23,7 @@ fn an_ingress_and_a_gateway_route_traffic() {
     );
 }
 
-mod built_referees {
+mod built_references {
     use std::fs::{self, File};
     use std::process::Command;
 

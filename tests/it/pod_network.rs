@@ -116,7 +116,7 @@ fn an_ordinary_user_too() {
     again_as_an_ordinary_user(module_path!(), &["from_their_urls"]);
 }
 
-mod built_referees {
+mod built_references {
     use super::*;
 
     #[test]

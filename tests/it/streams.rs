@@ -43,8 +43,8 @@ const MASKS: &[(&str, &str)] = &[
     (r"Forwarding from \[::1\].*\n", ""),
 ];
 
-/// Runs rows with upstream's `program`, or with ours if there is no `referee`.
-fn answers(program: &str, referee: Option<PathBuf>, rows: &str) -> Transcript {
+/// Runs rows with upstream's `program`, or with ours if there is no `upstream`.
+fn answers(program: &str, upstream: Option<PathBuf>, rows: &str) -> Transcript {
     let rows = Vec::from_iter(
         rows.lines()
             .filter(|row| !row.is_empty() && !row.starts_with('#')),
@@ -53,9 +53,9 @@ fn answers(program: &str, referee: Option<PathBuf>, rows: &str) -> Transcript {
     let mut start = home.command(["start", "--discard"]);
     start.arg(home.bare_lab("control_planes = 1\nworkers = 0"));
     let mut installed_as = program;
-    if let Some(referee) = referee {
+    if let Some(upstream) = upstream {
         // This brings it onto the node without replacing the kubectl that sets things up.
-        start.arg("--etcdutl").arg(referee);
+        start.arg("--etcdutl").arg(upstream);
         installed_as = "etcdutl";
     }
     let mut script = format!(
@@ -115,15 +115,15 @@ fn older_kubectl_reaches_containers() {
     let rows = Vec::from_iter(KUBECTL.lines().filter(|row| row.ends_with(PORTABLE))).join("\n")
         + WITHOUT_NOTICES;
     let ours = answers("kubectl", None, &rows);
-    for referee in ["k1.20/kubectl", "k1.32/kubectl"] {
-        ours.assert_matches(&answers("kubectl", Some(reference(referee)), &rows));
+    for upstream in ["k1.20/kubectl", "k1.32/kubectl"] {
+        ours.assert_matches(&answers("kubectl", Some(reference(upstream)), &rows));
     }
 }
 
 #[test]
 fn crictl_matches_the_real_one() {
     testkit::built::compare("streams/crictl", [true, false], |theirs| {
-        let referee = theirs.then(|| testkit::built::reference("k1.37/crictl"));
-        answers("crictl", referee, include_str!("streams/crictl.rows"))
+        let upstream = theirs.then(|| testkit::built::reference("k1.37/crictl"));
+        answers("crictl", upstream, include_str!("streams/crictl.rows"))
     });
 }

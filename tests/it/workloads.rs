@@ -266,7 +266,7 @@ impl<'a> Scenario<'a> {
     fn describe_event(&self, event: &Value) -> String {
         let paths = ["source.component", "involvedObject.name", "type", "reason"];
         let mut message = text(event, "message").to_owned();
-        // Kubernetes has capitalised these since the referee's release.
+        // Kubernetes has capitalised these since the reference's release.
         if self.side == Side::Theirs && self.kind == "statefulsets" {
             message[..1].make_ascii_uppercase();
         }

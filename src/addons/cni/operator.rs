@@ -3,12 +3,12 @@
 
 use std::{ffi::OsString, process::ExitCode, sync::Arc, time::Duration};
 
-use depot::addons::{CALICO, TIGERA_CRDS};
 use kube_api::{
     object::{self, int, list, text},
     resources::{CONFIG_MAPS, DAEMON_SETS, Registry, Resource},
 };
 use kube_client::{Client, Config, Informer};
+use mirror::addons::{CALICO, TIGERA_CRDS};
 use network::{daemon::Watcher, nft::Cidr};
 use serde_json::{Value, json};
 

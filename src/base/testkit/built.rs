@@ -1,5 +1,5 @@
-//! Referees that no distribution packages: `k1.37/kube-apiserver` and the programs of etcd
-//! `3.6` and `3.7`. `.ci/build-referees` takes too long for the gate, so they run only when
+//! References that no distribution packages: `k1.37/kube-apiserver` and the programs of etcd
+//! `3.6` and `3.7`. `.ci/build-references` takes too long for the gate, so they run only when
 //! `KUBEDRILL_REFERENCE` is `built` or `record`. Otherwise their recordings stand in for them.
 
 use std::path::PathBuf;
@@ -8,12 +8,12 @@ use crate::Transcript;
 use crate::recording::{assert_equal, load};
 use crate::reference::{Mode, find, mode};
 
-/// Whether these referees take part in this test run.
+/// Whether these references take part in this test run.
 pub fn is_live() -> bool {
     matches!(mode(), Mode::Built | Mode::Record)
 }
 
-/// The path of such a referee.
+/// The path of such a reference.
 ///
 /// # Panics
 /// If it is missing, or takes no part in this run.
@@ -21,12 +21,12 @@ pub fn is_live() -> bool {
 pub fn reference(program: &str) -> PathBuf {
     assert!(
         is_live(),
-        "this test needs upstream's {program}: run .ci/build-referees once, then set \
+        "this test needs upstream's {program}: run .ci/build-references once, then set \
          KUBEDRILL_REFERENCE=built"
     );
     match program.starts_with("debian/") {
-        true => find(program, ".ci/image-referees"),
-        false => find(program, ".ci/build-referees"),
+        true => find(program, ".ci/image-references"),
+        false => find(program, ".ci/build-references"),
     }
 }
 
@@ -36,7 +36,7 @@ pub fn recorded(name: &str, ask: impl FnOnce() -> Transcript) -> Transcript {
     load(name, is_live().then(ask))
 }
 
-/// Like [`crate::compare`]; the referee's side only runs if [`is_live`].
+/// Like [`crate::compare`]; the reference's side only runs if [`is_live`].
 #[track_caller]
 pub fn compare<S>(
     name: &str,

@@ -13,7 +13,7 @@ pub(crate) enum Mode {
     Recorded,
     /// Run the reference programs, and check the recordings against them.
     Live,
-    /// Like `Live`, including the referees of [`crate::built`].
+    /// Like `Live`, including the references of [`crate::built`].
     Built,
     /// Run the reference programs, and write the recordings.
     Record,

@@ -48,7 +48,7 @@ mod pager;
 #[cfg(test)]
 mod property_tests;
 #[cfg(test)]
-mod referee_tests;
+mod reference_tests;
 mod scan;
 mod spill;
 pub mod surgery;

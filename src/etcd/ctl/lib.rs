@@ -38,7 +38,7 @@ use std::process::ExitCode;
 pub fn run_etcdctl(args: Vec<OsString>) -> ExitCode {
     let api = std::env::var("ETCDCTL_API")
         .ok()
-        .filter(|_| !etcd_line::since_3_6());
+        .filter(|_| !etcd_version::since_3_6());
     match api.as_deref() {
         None | Some("" | "3") => ExitCode::from(flags::run(&command::tables::ETCDCTL, args)),
         Some("2") => v2::run(args),

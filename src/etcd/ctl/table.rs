@@ -27,7 +27,7 @@ pub fn render(header: &[&str], rows: &[Vec<String>]) -> String {
     let [top, middle, bottom] = ["┌┬┐", "├┼┤", "└┴┘"].map(|joints| border(&widths, joints));
     let mut out = top;
     push_row(&mut out, &header, &widths, centre);
-    if !(rows.is_empty() && etcd_line::since_3_7()) {
+    if !(rows.is_empty() && etcd_version::since_3_7()) {
         out.push_str(&middle);
     }
     for row in &rows {
@@ -38,7 +38,7 @@ pub fn render(header: &[&str], rows: &[Vec<String>]) -> String {
 
 /// A horizontal line; `joints` are its left end, its crossings and its right end.
 fn border(widths: &[usize], joints: &str) -> String {
-    let (dash, joints) = if etcd_line::since_3_7() {
+    let (dash, joints) = if etcd_version::since_3_7() {
         ("─", joints)
     } else {
         ("-", "+++")
@@ -55,7 +55,11 @@ fn push_row(
     align: fn(&str, usize) -> String,
 ) {
     let height = cells.iter().map(Vec::len).max().unwrap_or(0);
-    let bar = if etcd_line::since_3_7() { '│' } else { '|' };
+    let bar = if etcd_version::since_3_7() {
+        '│'
+    } else {
+        '|'
+    };
     for line in 0..height {
         out.push(bar);
         for (cell, &width) in cells.iter().zip(widths) {
@@ -95,7 +99,7 @@ fn width(text: &str) -> usize {
 /// Breaks a cell into lines that are as even as can be (the least sum of squared
 /// gaps, the last line being free), as tablewriter's `WrapWords` does.
 fn wrap(text: &str) -> Vec<String> {
-    if etcd_line::since_3_7() {
+    if etcd_version::since_3_7() {
         return vec![text.trim().to_owned()];
     }
     let words: Vec<&str> = text.split([' ', '\n']).collect();

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use etcd_line::since_3_6;
+use etcd_version::since_3_6;
 use prost::Message;
 use wire::etcdserverpb as pb;
 use wire::mvccpb::Event;

@@ -12,7 +12,7 @@ use crate::{Error, Result};
 pub fn check_range_request(request: &pb::RangeRequest) -> Result<()> {
     need_key(&request.key)?;
     let known = (request.sort_order().into(), request.sort_target().into());
-    if (request.sort_order, request.sort_target) != known && etcd_line::since_3_6() {
+    if (request.sort_order, request.sort_target) != known && etcd_version::since_3_6() {
         return Err(Error::InvalidSortOption);
     }
     Ok(())

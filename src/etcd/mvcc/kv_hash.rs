@@ -63,7 +63,7 @@ pub fn hash_db(db: &bolt::ReadTx, skip_index: bool) -> Result<u32> {
             let position = &name[..] == bucket::META
                 && (&key[..] == bucket::TERM
                     || &key[..] == bucket::CONSISTENT_INDEX
-                    || (&key[..] == bucket::STORAGE_VERSION && etcd_line::since_3_6()));
+                    || (&key[..] == bucket::STORAGE_VERSION && etcd_version::since_3_6()));
             if !(skip_index && position) {
                 crc = crc32c::crc32c_append(crc, &key);
                 crc = crc32c::crc32c_append(crc, &value.unwrap_or_default());

@@ -1,6 +1,6 @@
 //! The storage version, which etcd records in the database since 3.6 (`server/storage/schema`).
 
-use etcd_line::{Line, major_minor};
+use etcd_version::{Line, major_minor};
 
 use crate::{Result, Store, bucket};
 

@@ -29,7 +29,7 @@ pub fn not_found() -> Response {
 /// The redirect of Go's `ServeMux`, which is temporary in the Go of etcd 3.6 and later.
 #[must_use]
 pub fn moved(to: &'static str) -> Response {
-    let (status, reason) = match etcd_line::since_3_6() {
+    let (status, reason) = match etcd_version::since_3_6() {
         true => (StatusCode::TEMPORARY_REDIRECT, "Temporary Redirect"),
         false => (StatusCode::MOVED_PERMANENTLY, "Moved Permanently"),
     };

@@ -145,7 +145,7 @@ impl EtcdError {
         match self {
             Self::State(error) => error.code(),
             Self::NotSupportedForLearner | Self::ClusterVersionUnavailable | Self::NotCapable
-                if etcd_line::since_3_6() =>
+                if etcd_version::since_3_6() =>
             {
                 FAILED_PRECONDITION
             }

@@ -34,7 +34,7 @@ pub struct Lab {
     pub competencies: Vec<String>,
     pub cluster: Cluster,
     /// The release line of etcd's programs on all nodes.
-    pub etcd: etcd_line::Line,
+    pub etcd: etcd_version::Line,
     /// The seed that `vars` were drawn from.
     pub seed: u64,
     /// The values of all variables in this run.

@@ -84,7 +84,7 @@ enum EtcdLine {
     V3_7,
 }
 
-impl From<EtcdLine> for etcd_line::Line {
+impl From<EtcdLine> for etcd_version::Line {
     fn from(line: EtcdLine) -> Self {
         match line {
             EtcdLine::V3_5 => Self::V3_5,

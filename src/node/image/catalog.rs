@@ -17,8 +17,8 @@ pub fn kubernetes_version(image: &str) -> Option<Version> {
 }
 
 /// The release line of an etcd image; `None` for other images, and for tags before 3.5.
-pub fn etcd_line(image: &str) -> Option<etcd_line::Line> {
-    etcd_line::Line::of(tag(image)).filter(|_| repository(image) == "etcd")
+pub fn etcd_version(image: &str) -> Option<etcd_version::Line> {
+    etcd_version::Line::of(tag(image)).filter(|_| repository(image) == "etcd")
 }
 
 /// The words that tags consist of, each with or without a version after it.

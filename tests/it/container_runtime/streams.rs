@@ -1,4 +1,4 @@
-//! Exec, attach and port-forward. Go's clients do the same in `built_referees`.
+//! Exec, attach and port-forward. Go's clients do the same in `built_references`.
 
 use cri::method::*;
 use cri::v1::*;

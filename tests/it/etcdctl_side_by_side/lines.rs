@@ -3,7 +3,7 @@
 
 use std::sync::LazyLock;
 
-use etcd_line::Line;
+use etcd_version::Line;
 use regex_lite::Regex;
 use testkit::Transcript;
 

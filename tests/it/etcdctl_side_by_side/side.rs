@@ -4,7 +4,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use etcd_line::Line;
+use etcd_version::Line;
 
 #[derive(Clone, Copy, PartialEq)]
 pub enum Side {
@@ -45,7 +45,7 @@ impl Side {
             ))),
             Side::OursAt(line) => {
                 let mut command = Side::Ours.program(name);
-                command.env(etcd_line::VARIABLE, line.name());
+                command.env(etcd_version::VARIABLE, line.name());
                 command
             }
             Side::Ours => {

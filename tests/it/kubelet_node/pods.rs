@@ -7,7 +7,7 @@
 //! - A line that ends in `≠ REASON → OUTPUT` prints that on a real node. With only `≠ REASON`, it
 //!   is left out there. `book/src/testing.md` lists the reasons.
 //!
-//! `pods.sh` has the functions that the rows use. `built_referees` runs the tables on a real node.
+//! `pods.sh` has the functions that the rows use. `built_references` runs the tables on a real node.
 
 use super::{on_cluster, section};
 
@@ -87,7 +87,7 @@ fn pods_are_admitted_limited_and_confined() {
     run(include_str!("resources.rows"));
 }
 
-mod built_referees {
+mod built_references {
     use std::process::Command;
 
     use crate::support::{UNTIL_OK, program};
@@ -121,7 +121,7 @@ mod built_referees {
     macro_rules! tables {
         ($($name:ident)*) => {$(
             #[test]
-            #[ignore = "needs root, cgroup v1 and `.ci/node-referees`"]
+            #[ignore = "needs root, cgroup v1 and `.ci/node-references`"]
             fn $name() {
                 run(include_str!(concat!(stringify!($name), ".rows")));
             }

@@ -1,12 +1,12 @@
 # shellcheck shell=bash
 # Boots a real cluster of two nodes, and runs the script on stdin on its control plane. Arguments:
-# the directory of the referees, and kubedrill, which serves as crictl. Needs root and cgroup v1.
+# the directory of the references, and kubedrill, which serves as crictl. Needs root and cgroup v1.
 # It leaves nothing behind, and the kubelets can't change the host's kernel settings.
 set -e
-referees=$(realpath "$1")
-export referees kubedrill=$2 work group=real-node-$$
-export PATH=$referees/k1.37:$referees/3.5:$referees/node/bin:$referees/debian:/usr/local/bin:/usr/sbin:/usr/bin
-[ -x "$referees/node/bin/containerd" ] || { echo 'run .ci/node-referees first'; exit 1; }
+references=$(realpath "$1")
+export references kubedrill=$2 work group=real-node-$$
+export PATH=$references/k1.37:$references/3.5:$references/node/bin:$references/debian:/usr/local/bin:/usr/sbin:/usr/bin
+[ -x "$references/node/bin/containerd" ] || { echo 'run .ci/node-references first'; exit 1; }
 [ -d /sys/fs/cgroup/memory ] || { echo 'the real node needs cgroup v1'; exit 1; }
 work=$(mktemp -d)
 cd "$work"
@@ -35,7 +35,7 @@ add() {
 images() {
   mkdir -p base/{bin,etc,root,var} busybox pause nginx/{etc/nginx,usr/share/nginx/html,var/cache/nginx,run}
   install -d -m 1777 base/tmp
-  cp "$referees/debian/root/bin/busybox" base/bin
+  cp "$references/debian/root/bin/busybox" base/bin
   for name in $(base/bin/busybox --list | grep -vx busybox); do ln -s busybox "base/bin/$name"; done
   printf '%s\n' root:x:0:0::/root: nginx:x:101:101::/: nobody:x:65534:65534::/home: >base/etc/passwd
   printf '%s\n' root:x:0: nginx:x:101: nobody:x:65534: >base/etc/group
@@ -45,13 +45,13 @@ images() {
   publish busybox '"Cmd": ["/bin/sh"]' library/alpine
   printf '#!/bin/sh\ntrap exit TERM; sleep 9999 & wait\n' | install /dev/stdin pause/pause
   publish pause '"Entrypoint": ["/pause"], "User": "65535:65535"' pause:3.10
-  add nginx "$referees/debian/root/usr/sbin/nginx"
+  add nginx "$references/debian/root/usr/sbin/nginx"
   ln -s ../run nginx/var/run
   echo 'Welcome to nginx!' >nginx/usr/share/nginx/html/index.html
   echo "user nginx; daemon off; events {} http { access_log /dev/stdout; root /usr/share/nginx/html; server {}
     $(printf '%s_temp_path /var/cache/nginx/client_temp; ' client_body proxy fastcgi uwsgi scgi) }" >nginx/etc/nginx/nginx.conf
   publish nginx '"Cmd": ["nginx"], "StopSignal": "SIGQUIT"' library/nginx
-  add etcd "$referees/3.5/etcd"
+  add etcd "$references/3.5/etcd"
   publish etcd '' etcd:3.5.16-0
 }
 
@@ -88,7 +88,7 @@ registry.config_path = '/etc/containerd/certs.d'
 pinned_images.sandbox = 'registry.k8s.io/pause:3.10'
 [plugins.'io.containerd.cri.v1.runtime']
 restrict_oom_score_adj = true
-cni.bin_dirs = ['$referees/node/lib/cni']
+cni.bin_dirs = ['$references/node/lib/cni']
 END
   echo '{"cniVersion": "1.0.0", "name": "pods", "plugins": [{"type": "ptp", "ipam": {"type": "host-local",
     "dataDir": "/run/cni/networks", "subnet": "10.244.'"$2"'.0/24", "routes": [{"dst": "0.0.0.0/0"}]}}]}' >/etc/cni/net.d/10-ptp.conflist
@@ -117,7 +117,7 @@ END
 enter_root() {
   local root=$work/$1/root directory
   mount -t overlay -o "lowerdir=/,upperdir=/run/$1/upper,workdir=/run/$1/work" overlay "$root"
-  for directory in "$referees" "$work"; do mount --bind --mkdir "$directory" "$root$directory"; done
+  for directory in "$references" "$work"; do mount --bind --mkdir "$directory" "$root$directory"; done
   install "$kubedrill" "$root/usr/local/bin/crictl"
   mount --bind "$work/$1/var" "$root/var/lib"
   mount -t proc proc "$root/proc"

@@ -122,7 +122,7 @@ impl Balancer {
             };
             if tokio::time::timeout_at(deadline, changed).await.is_err() {
                 return Err(RpcError::deadline(match &self.shared.lock().last_error {
-                    Some(error) if etcd_line::since_3_6() => {
+                    Some(error) if etcd_version::since_3_6() => {
                         format!("latest balancer error: {error}")
                     }
                     Some(error) => format!("latest balancer error: last connection error: {error}"),

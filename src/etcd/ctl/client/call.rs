@@ -78,7 +78,7 @@ async fn unary_bytes(
             Err(error) => error,
         };
         let mut fields = vec![Field::text("target", &options.target)];
-        if etcd_line::since_3_6() {
+        if etcd_version::since_3_6() {
             fields.extend([
                 Field::text("peer", &balancer.peer()),
                 Field::text("method", path),
@@ -317,6 +317,6 @@ fn add_metadata<T>(request: &mut Request<T>, balancer: &Balancer) {
     }
     request.metadata_mut().insert(
         "client-api-version",
-        AsciiMetadataValue::from_static(etcd_line::Line::current().name()),
+        AsciiMetadataValue::from_static(etcd_version::Line::current().name()),
     );
 }

@@ -126,7 +126,7 @@ impl Client {
         Q: prost::Message + Clone + 'static,
         R: prost::Message + Default + 'static,
     {
-        if !etcd_line::since_3_6() {
+        if !etcd_version::since_3_6() {
             login::log_in(&self.balancer, &self.login_options())
                 .await
                 .map_err(|source| AskError::LogIn {

@@ -53,7 +53,7 @@ impl Wanted {
         let (cert, key, ca) = (&self.cert, &self.key, &self.ca);
         let named =
             self.server_name.is_some() || !(cert.is_empty() && key.is_empty() && ca.is_empty());
-        if !named && self.insecure_transport && !(self.skip_verify && etcd_line::since_3_6()) {
+        if !named && self.insecure_transport && !(self.skip_verify && etcd_version::since_3_6()) {
             return Ok(None);
         }
         Ok(Some(Credentials {

@@ -32,7 +32,7 @@ pub fn run(invocation: &mut Invocation) -> Outcome {
             let answer: Result<pb::DefragmentResponse, _> = client
                 .ask_only(&endpoint, path, pb::DefragmentRequest {}, &options)
                 .await;
-            let (took, stop) = match etcd_line::since_3_6() {
+            let (took, stop) = match etcd_version::since_3_6() {
                 true => (format!(". took {}", go::duration(started.elapsed())), "."),
                 false => Default::default(),
             };

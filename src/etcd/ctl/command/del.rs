@@ -56,7 +56,7 @@ pub fn request(parsed: &FlagSet) -> Result<pb::DeleteRangeRequest, Exit> {
 }
 
 fn warn_of_range(key: &[u8], end: &[u8]) {
-    if etcd_line::since_3_6() {
+    if etcd_version::since_3_6() {
         let (key, end) = (go::quote(key), go::quote(end));
         tell!(
             "Warning: Keys between {key} and {end} will be deleted. Please interrupt the command within next 2 seconds to cancel. You can provide `--range` flag to avoid the delay."

@@ -182,7 +182,7 @@ pub async fn endpoints(invocation: &Invocation, config: &Config) -> Result<Vec<S
         logger: client::LOGGER,
         endpoints: client::endpoints(invocation)?,
         // Listing members needs no authentication in 3.5.
-        login: config.login.clone().filter(|_| etcd_line::since_3_6()),
+        login: config.login.clone().filter(|_| etcd_version::since_3_6()),
         ..config.clone()
     })
     .await

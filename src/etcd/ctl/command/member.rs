@@ -14,7 +14,7 @@ use go::{quote, strconv};
 /// `member list`.
 pub fn list(invocation: &mut Invocation) -> Outcome {
     let linearizable =
-        !(etcd_line::since_3_6() && super::get::is_serializable(&invocation.parsed)?);
+        !(etcd_version::since_3_6() && super::get::is_serializable(&invocation.parsed)?);
     let session = Session::open(invocation)?;
     block_on(async {
         let request = pb::MemberListRequest { linearizable };
@@ -60,7 +60,7 @@ pub fn add(invocation: &mut Invocation) -> Outcome {
             .map_err(failed)?;
         let header = response.header.unwrap_or_default();
         let added = response.member.clone().unwrap_or_default();
-        let role = if added.is_learner && etcd_line::since_3_6() {
+        let role = if added.is_learner && etcd_version::since_3_6() {
             " as learner"
         } else {
             ""

@@ -100,7 +100,7 @@ fn permissions(role: &str, all: &[Permission]) -> String {
     for (title, wanted) in [("KV Read:", Type::Read), ("KV Write:", Type::Write)] {
         text.push('\n');
         text.push_str(title);
-        if role == "root" && all.is_empty() && etcd_line::since_3_6() {
+        if role == "root" && all.is_empty() && etcd_version::since_3_6() {
             text.push_str("\n\t[, <open ended>");
         }
         for permission in all {
@@ -126,7 +126,7 @@ fn keys(permission: &Permission) -> String {
         OPEN => format!("[{}, <open ended>", shown(key)),
         end => format!("[{}, {})", shown(key), shown(end)),
     };
-    if prefix_end(key) == end && !(key.is_empty() && etcd_line::since_3_6()) {
+    if prefix_end(key) == end && !(key.is_empty() && etcd_version::since_3_6()) {
         text.push_str(&format!(" (prefix {})", shown(key)));
     }
     text

@@ -12,7 +12,7 @@ use crate::snapshot::{self, RestoreOptions, StatusFormat};
 /// `etcdctl snapshot save`.
 pub fn save(invocation: &mut Invocation) -> Outcome {
     let [file] = invocation.args() else {
-        let name = if etcd_line::since_3_6() {
+        let name = if etcd_version::since_3_6() {
             " <filename>"
         } else {
             ""
@@ -38,7 +38,7 @@ pub fn save(invocation: &mut Invocation) -> Outcome {
             .map_err(|error| Exit::new(code::INTERRUPTED, error.to_string()))
     })?;
     let mut text = format!("Snapshot saved at {}\n", file.display());
-    if etcd_line::since_3_6() && !version.is_empty() {
+    if etcd_version::since_3_6() && !version.is_empty() {
         text += &format!("Server version {version}\n");
     }
     print::stdout(text.as_bytes())
@@ -64,7 +64,7 @@ pub fn status(invocation: &mut Invocation) -> Outcome {
             "snapshot status requires exactly one argument",
         ));
     };
-    if etcd_line::since_3_6()
+    if etcd_version::since_3_6()
         && let Err(error) = std::fs::metadata(path(file))
     {
         return Err(Exit::error(go::os::path_error("stat", &path(file), &error)));

@@ -136,7 +136,7 @@ fn parse_compare(line: &[u8]) -> Result<pb::Compare, Exit> {
             CompareTarget::Value,
             TargetUnion::Value(parts.value.clone().into()),
         ),
-        "lease" if etcd_line::since_3_6() => {
+        "lease" if etcd_version::since_3_6() => {
             let id = go::strconv::parse_i64(&parts.value, 16)
                 .map_err(|_| invalid(format!("invalid txn compare request: {shown}")))?;
             (CompareTarget::Lease, TargetUnion::Lease(id))

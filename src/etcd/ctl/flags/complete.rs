@@ -58,7 +58,7 @@ fn complete(program: &'static Program, before: &[Vec<u8>], last: &[u8]) -> Answe
 /// The values of a flag, which are offered since 3.6.
 fn values(command: &str, flag: &str) -> Answer {
     let words = match (command, flag) {
-        _ if !etcd_line::since_3_6() => "",
+        _ if !etcd_version::since_3_6() => "",
         (_, "write-out") => "fields json protobuf simple table",
         ("get", "consistency") => "l s",
         ("get", "order") => "ASCEND DESCEND",

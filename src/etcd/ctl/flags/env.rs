@@ -40,7 +40,7 @@ pub fn apply(
     let logger = Json::new("");
     for (name, value) in std::env::vars_os() {
         let shown = name.to_string_lossy();
-        let selects_api = shown == format!("{prefix}_API") && !etcd_line::since_3_6();
+        let selects_api = shown == format!("{prefix}_API") && !etcd_version::since_3_6();
         if selects_api || used.iter().any(|u| *u == shown) {
             continue;
         }

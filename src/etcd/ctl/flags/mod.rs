@@ -207,7 +207,7 @@ fn dispatch(program: &'static Program, words: Vec<Vec<u8>>) -> Outcome {
 
 /// The exit after a usage error was printed. All but etcdctl 3.6 and later print it again.
 fn reported(program: &Program, message: String) -> Exit {
-    if etcd_line::since_3_6() && program.style != HelpStyle::Cobra {
+    if etcd_version::since_3_6() && program.style != HelpStyle::Cobra {
         return Exit::silent(crate::exit::code::ERROR);
     }
     Exit::error(message)

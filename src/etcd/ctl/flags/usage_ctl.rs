@@ -17,12 +17,12 @@ pub fn usage(path: &[&'static Command]) -> String {
         use_line(path)
     );
     if path.len() == 1 {
-        text.push_str(&format!("\nVERSION:\n\t{}\n", etcd_line::version()));
+        text.push_str(&format!("\nVERSION:\n\t{}\n", etcd_version::version()));
     }
     if !command.children.is_empty() {
         text.push_str(&format!(
             "\nAPI VERSION:\n\t{}\n\n\nCOMMANDS:\n",
-            etcd_line::Line::current().name()
+            etcd_version::Line::current().name()
         ));
         list_commands(command, "", &mut text);
     }
@@ -42,7 +42,7 @@ pub fn usage(path: &[&'static Command]) -> String {
         list_flags(&global, &label, &mut text);
     }
     text.push('\n');
-    if etcd_line::since_3_6() {
+    if etcd_version::since_3_6() {
         text = text
             .replace("\n\t", "\n  ")
             .replace("\n\nCOMMANDS", "\nCOMMANDS");

@@ -1,6 +1,6 @@
 //! The `fields` output format, with one field per line: `"Key" : "a"`.
 
-use etcd_line::since_3_6;
+use etcd_version::since_3_6;
 use wire::etcdserverpb as pb;
 use wire::etcdserverpb::response_op::Response as Op;
 use wire::mvccpb::KeyValue;

@@ -106,7 +106,7 @@ pub fn watch(response: &pb::WatchResponse) -> String {
     // Responses synthesised by the client have no list, nor do empty ones since 3.7.
     let events = match response.header {
         None => "null".into(),
-        Some(_) if response.events.is_empty() && etcd_line::since_3_7() => "null".into(),
+        Some(_) if response.events.is_empty() && etcd_version::since_3_7() => "null".into(),
         Some(_) => list(&response.events, event),
     };
     Object::default()
@@ -117,7 +117,7 @@ pub fn watch(response: &pb::WatchResponse) -> String {
         .plain("Created", response.created)
         .option(
             "CancelReason",
-            etcd_line::since_3_7().then_some(&response.cancel_reason),
+            etcd_version::since_3_7().then_some(&response.cancel_reason),
             |reason| string(reason),
         )
         .end()
@@ -182,7 +182,7 @@ pub fn members(
     added: Option<&pb::Member>,
     all: &[pb::Member],
 ) -> String {
-    let hex = hex && etcd_line::since_3_7();
+    let hex = hex && etcd_version::since_3_7();
     Object::default()
         .option(
             "header",
@@ -212,7 +212,7 @@ pub fn member_list_hex(response: &pb::MemberListResponse) -> String {
             list(urls, |u| string(u))
         }
     };
-    let client_urls = if etcd_line::since_3_6() {
+    let client_urls = if etcd_version::since_3_6() {
         "clientURLs"
     } else {
         "clientURLS"
@@ -244,7 +244,7 @@ pub fn health(lines: &[EndpointHealth]) -> String {
 
 /// A list of results per endpoint. Since 3.6, an empty one is a nil slice.
 fn results<T>(lines: &[T], each: impl Fn(&T) -> String) -> String {
-    if lines.is_empty() && etcd_line::since_3_6() {
+    if lines.is_empty() && etcd_version::since_3_6() {
         return "null".into();
     }
     list(lines, each)
@@ -264,7 +264,7 @@ pub fn status(lines: &[EndpointStatus]) -> String {
             .list_omit("errors", &r.errors, |e| string(e))
             .plain_omit("dbSizeInUse", r.db_size_in_use)
             .plain_omit("isLearner", r.is_learner);
-        if etcd_line::since_3_6() {
+        if etcd_version::since_3_6() {
             status = status
                 .text_omit("storageVersion", &r.storage_version)
                 .plain_omit("dbSizeQuota", r.db_size_quota)
@@ -288,7 +288,7 @@ pub fn hashes(lines: &[EndpointHash]) -> String {
         let mut hash = start(line.response.header.as_ref())
             .plain_omit("hash", line.response.hash)
             .plain_omit("compact_revision", line.response.compact_revision);
-        if etcd_line::since_3_6() {
+        if etcd_version::since_3_6() {
             hash = hash.plain_omit("hash_revision", line.response.hash_revision);
         }
         Object::default()

@@ -111,7 +111,7 @@ impl Printer {
                 .map(|text| out = text.into_bytes())
                 .is_some(),
         };
-        if self.format == Format::Fields && self.style.hex && etcd_line::since_3_6() {
+        if self.format == Format::Fields && self.style.hex && etcd_version::since_3_6() {
             out = fields::with_hex_ids(&out);
         }
         if !done {
@@ -290,7 +290,7 @@ impl Show for pb::MemberListResponse {
         true
     }
     fn json(&self, hex: bool) -> Option<String> {
-        Some(if hex && !etcd_line::since_3_7() {
+        Some(if hex && !etcd_version::since_3_7() {
             json::member_list_hex(self)
         } else {
             json::members(hex, self.header.as_ref(), None, &self.members)

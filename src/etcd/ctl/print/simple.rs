@@ -159,7 +159,7 @@ pub fn alarm(alarm: &pb::AlarmMember) -> String {
         pb::AlarmType::Nospace => text.push_str("alarm:NOSPACE "),
         pb::AlarmType::Corrupt => text.push_str("alarm:CORRUPT "),
     }
-    if etcd_line::since_3_7() {
+    if etcd_version::since_3_7() {
         text.pop();
     }
     text.push('\n');

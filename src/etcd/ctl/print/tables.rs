@@ -1,6 +1,6 @@
 //! Rows that the simple and the table format share.
 
-use etcd_line::Line::{self, V3_5, V3_6};
+use etcd_version::Line::{self, V3_5, V3_6};
 use wire::etcdserverpb as pb;
 
 use super::{EndpointHash, EndpointHealth, EndpointStatus, header};

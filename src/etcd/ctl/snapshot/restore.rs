@@ -290,7 +290,7 @@ fn rewrite(
             Field::text("added-peer-id", &key),
             Field::texts("added-peer-peer-urls", &member.peer_urls),
         ];
-        if etcd_line::since_3_6() {
+        if etcd_version::since_3_6() {
             fields.push(Field::boolean("added-peer-is-learner", false));
         }
         console(

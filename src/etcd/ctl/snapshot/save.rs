@@ -76,7 +76,7 @@ fn log_fetched(endpoint: &str, length: u64, took: std::time::Duration, version: 
         Field::text("endpoint", endpoint),
         Field::text("size", &humanize::bytes(length)),
     ];
-    if etcd_line::since_3_6() {
+    if etcd_version::since_3_6() {
         fields.push(Field::text("took", &go::duration(took)));
         fields.push(Field::text("etcd-version", version));
     } else {
@@ -117,7 +117,7 @@ async fn fetch(
         &[],
     );
     // Since 3.6, the client waits for the first chunk.
-    let refused = etcd_line::since_3_6() && stream.is_err();
+    let refused = etcd_version::since_3_6() && stream.is_err();
     if !refused {
         Json::new("").write(
             Level::Info,

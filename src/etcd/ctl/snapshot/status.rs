@@ -62,7 +62,7 @@ impl StatusFormat {
 impl Status {
     /// The text to print.
     pub fn show(&self, format: StatusFormat) -> Result<String, Exit> {
-        let columns = if etcd_line::since_3_6() { 5 } else { 4 };
+        let columns = if etcd_version::since_3_6() { 5 } else { 4 };
         let row = &[
             format!("{:x}", self.hash),
             self.revision.to_string(),
@@ -130,7 +130,7 @@ pub fn status(file: &Path) -> Result<Status, SnapshotError> {
         version: String::new(),
     };
     let (mut is_keyspace, mut is_meta) = (false, false);
-    let mut live = etcd_line::since_3_6().then(HashSet::new);
+    let mut live = etcd_version::since_3_6().then(HashSet::new);
     let findings = bolt::check_each(&tx, &mut |passed| match passed {
         Passed::Bucket(name) => {
             status.hash = crc32c::crc32c_append(status.hash, name);

@@ -19,7 +19,7 @@ pub(crate) fn is_auth_request(request: &pb::InternalRaftRequest) -> bool {
 fn needs_admin(request: &pb::InternalRaftRequest) -> bool {
     request.auth_enable.is_some()
         || request.auth_disable.is_some()
-        || (request.auth_status.is_some() && !etcd_line::since_3_7())
+        || (request.auth_status.is_some() && !etcd_version::since_3_7())
         || request.auth_user_add.is_some()
         || request.auth_user_delete.is_some()
         || request.auth_user_change_password.is_some()
@@ -196,7 +196,7 @@ impl Auth {
                 return Err(error);
             }
             let mut perm = self.role_permissions(&get.role)?;
-            if get.role == "root" && etcd_line::since_3_6() {
+            if get.role == "root" && etcd_version::since_3_6() {
                 perm = vec![wire::authpb::Permission {
                     perm_type: wire::authpb::permission::Type::Readwrite.into(),
                     key: Default::default(),

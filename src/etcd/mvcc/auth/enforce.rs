@@ -115,10 +115,10 @@ impl Auth {
                 Some(Op::RequestRange(range)) => {
                     self.permit_range(who, &range.key, &range.range_end)?;
                 }
-                Some(Op::RequestTxn(txn)) if etcd_line::since_3_6() => {
+                Some(Op::RequestTxn(txn)) if etcd_version::since_3_6() => {
                     self.permit_txn(who, txn, lessor)?
                 }
-                Some(Op::RequestPut(put)) if etcd_line::since_3_6() => {
+                Some(Op::RequestPut(put)) if etcd_version::since_3_6() => {
                     self.permit_put(who, put, &lessor.lock())?
                 }
                 Some(Op::RequestPut(put)) => self.permit(who, &put.key, &[], Access::Write)?,

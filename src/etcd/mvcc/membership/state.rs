@@ -120,7 +120,7 @@ impl Membership {
                 let new = read_context(change)?.member;
                 let member = self.members.get_mut(&id).ok_or(Error::MemberNotFound)?;
                 member.peer_urls = new.peer_urls;
-                if !etcd_line::since_3_6() {
+                if !etcd_version::since_3_6() {
                     member.is_learner = new.is_learner;
                 }
                 Ok(ConfChanged::Updated(member.clone()))

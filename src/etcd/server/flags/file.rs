@@ -46,7 +46,9 @@ fn is_flag_only(key: &str) -> bool {
     match key.strip_prefix("discovery-") {
         // Those of v3 discovery have the section `discovery-config`.
         Some(rest) => !matches!(rest, "fallback" | "proxy" | "srv" | "srv-name"),
-        None if key == "experimental-peer-skip-client-san-verification" => !etcd_line::since_3_6(),
+        None if key == "experimental-peer-skip-client-san-verification" => {
+            !etcd_version::since_3_6()
+        }
         None => FLAGS_ONLY.contains(&key),
     }
 }
@@ -88,7 +90,7 @@ impl File {
             }
             if let Some((_, prefix)) = SECURITY.iter().find(|(name, _)| name == key) {
                 self.security(key, prefix, value)?;
-            } else if key == "discovery-config" && etcd_line::since_3_6() {
+            } else if key == "discovery-config" && etcd_version::since_3_6() {
                 return Err(format!(
                     "{key} is not supported by this server: use initial-cluster"
                 ));

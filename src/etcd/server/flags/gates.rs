@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use etcd_line::Line::{self, V3_6, V3_7};
+use etcd_version::Line::{self, V3_6, V3_7};
 
 use super::parse::Values;
 

@@ -1,6 +1,6 @@
 //! `etcd --help`, in etcd's layout, from the flag table and `descriptions.txt`.
 
-use etcd_line::Line;
+use etcd_version::Line;
 
 use super::{
     gates, lines,

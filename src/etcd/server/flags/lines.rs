@@ -3,7 +3,7 @@
 
 use std::sync::LazyLock;
 
-use etcd_line::{since_3_6, since_3_7};
+use etcd_version::{since_3_6, since_3_7};
 
 use super::{
     gates,

@@ -171,7 +171,7 @@ pub fn refresh(server: &Server) {
     gauge(
         "etcd_server_version",
         "Which version is running. 1 for 'server_version' label with current version.",
-        &[("server_version", etcd_line::version())],
+        &[("server_version", etcd_version::version())],
     )
     .set(1);
     if let Some(version) = server.cluster_version() {

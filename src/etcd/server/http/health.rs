@@ -76,7 +76,7 @@ pub async fn answer(server: &Server, method: &Method, path: &str, query: &str) -
     let checks = match (kind, rest) {
         ("health", None) => return Some(health(server, method, query, false).await),
         ("livez", _) => LIVEZ,
-        ("readyz", _) if etcd_line::since_3_6() => READYZ,
+        ("readyz", _) if etcd_version::since_3_6() => READYZ,
         ("readyz", _) => &READYZ[..READYZ.len() - 1],
         _ => return None,
     };

@@ -205,9 +205,9 @@ pub fn version(server: &Server, method: &Method) -> Response {
     let cluster = server
         .cluster_version()
         .unwrap_or_else(|| "not_decided".into());
-    let own = etcd_line::version();
+    let own = etcd_version::version();
     let mut fields = format!(r#""etcdserver":"{own}","etcdcluster":"{cluster}""#);
-    if etcd_line::since_3_6() {
+    if etcd_version::since_3_6() {
         let storage = server.store().storage_version();
         fields += &format!(
             r#","storage":{:?}"#,

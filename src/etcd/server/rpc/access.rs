@@ -24,7 +24,7 @@ impl Context {
         access: Access,
     ) -> Result<(), Status> {
         let store = self.server.store();
-        if !etcd_line::since_3_6() || !store.auth_enabled() {
+        if !etcd_version::since_3_6() || !store.auth_enabled() {
             return Ok(());
         }
         let who = self

@@ -158,7 +158,7 @@ impl Context {
             Err(refused) => refused,
         };
         Err(match refused {
-            _ if etcd_line::since_3_6() => status(&refused),
+            _ if etcd_version::since_3_6() => status(&refused),
             EtcdError::State(State::UserEmpty) => Status::unknown("auth: user name is empty"),
             EtcdError::State(State::UserNotFound) => Status::unknown("auth: user not found"),
             EtcdError::State(State::PermissionDenied) => Status::unknown("auth: permission denied"),
@@ -179,7 +179,7 @@ async fn send_snapshot(snapshot: Arc<bolt::ReadTx>, pieces: &Pieces) -> Result<(
     );
     let version = mvcc::storage_version(&snapshot)
         .unwrap_or_default()
-        .filter(|_| etcd_line::since_3_6())
+        .filter(|_| etcd_version::since_3_6())
         .unwrap_or_default();
     let send = |blob, remaining_bytes| {
         pieces.send(Ok(SnapshotResponse {

@@ -18,7 +18,7 @@ const FIRST_CHUNK_KEYS: i64 = 10;
 pub(super) type Chunks = ReceiverStream<Result<RangeStreamResponse, Status>>;
 
 pub(super) fn open(context: &Context, request: Request<RangeRequest>) -> Result<Chunks, Status> {
-    if !etcd_line::since_3_7() {
+    if !etcd_version::since_3_7() {
         return Err(Status::unimplemented(
             "unknown method RangeStream for service etcdserverpb.KV",
         ));

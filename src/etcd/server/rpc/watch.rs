@@ -143,13 +143,13 @@ impl Session {
             [] => &[0],
             key => key,
         };
-        if request.start_revision < 0 && etcd_line::since_3_6() {
+        if request.start_revision < 0 && etcd_version::since_3_6() {
             return Some(State::Compacted.to_string());
         }
         // By this point etcd 3.5.16 has replaced an unbounded end with an empty one, so it only
         // checks the first key.
         let range_end: &[u8] = match &request.range_end[..] {
-            [0] if !etcd_line::since_3_6() => &[],
+            [0] if !etcd_version::since_3_6() => &[],
             end => end,
         };
         let permitted = self

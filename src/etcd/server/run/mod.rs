@@ -63,7 +63,7 @@ fn configure(args: &[String]) -> Configured {
             eprintln!("{text}\n{}", flags::USAGE);
             return Configured::Done(ExitCode::from(2));
         }
-        Err(ParseError::Stray(word)) if etcd_line::since_3_6() => {
+        Err(ParseError::Stray(word)) if etcd_version::since_3_6() => {
             Err(format!("{word:?} is not a valid flag"))
         }
         Err(ParseError::Stray(word)) => Err(format!("'{word}' is not a valid flag")),
@@ -132,7 +132,7 @@ fn say(warnings: &[(&'static str, String)]) {
 }
 
 fn print_version() {
-    println!("etcd Version: {}", etcd_line::version());
+    println!("etcd Version: {}", etcd_version::version());
     println!("Git SHA: kubedrill-{}", env!("CARGO_PKG_VERSION"));
     println!("Go Version: none (Rust)");
     let arch = match std::env::consts::ARCH {

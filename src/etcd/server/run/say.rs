@@ -72,7 +72,7 @@ pub(super) fn log_start(options: &Options, initialized: bool) {
     };
     crate::info!(
         "embed/etcd.go:311", "starting an etcd server",
-        "etcd-version" => etcd_line::version(),
+        "etcd-version" => etcd_version::version(),
         "git-sha" => concat!("kubedrill-", env!("CARGO_PKG_VERSION")),
         "go-version" => "none (Rust)",
         "go-os" => std::env::consts::OS,

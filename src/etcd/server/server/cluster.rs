@@ -227,7 +227,7 @@ impl Server {
             }
         }
         let voters = self.voting_ids();
-        let needed = match etcd_line::since_3_6() {
+        let needed = match etcd_version::since_3_6() {
             true => quorum(voters.len() + 1).min(voters.len()),
             false => voters.len(),
         };

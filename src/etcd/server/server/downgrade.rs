@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use etcd_line::since_3_6;
+use etcd_version::since_3_6;
 use wire::{
     etcdserverpb::{
         DowngradeRequest, DowngradeResponse, InternalRaftRequest,

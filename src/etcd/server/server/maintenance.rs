@@ -27,7 +27,7 @@ impl Server {
         errors.extend(self.0.store.alarms().iter().map(alarm_text));
         pb::StatusResponse {
             header: Some(self.header_at(self.0.store.revision())),
-            version: etcd_line::version().to_owned(),
+            version: etcd_version::version().to_owned(),
             db_size: self.0.store.size_bytes() as i64,
             leader,
             raft_index: progress.committed(),
@@ -41,7 +41,7 @@ impl Server {
     }
 
     fn status_since_3_6(&self) -> pb::StatusResponse {
-        if !etcd_line::since_3_6() {
+        if !etcd_version::since_3_6() {
             return pb::StatusResponse::default();
         }
         let mvcc::Downgrade {
@@ -82,7 +82,7 @@ impl Server {
             header: Some(self.header_at(current)),
             hash: found.hash,
             compact_revision: found.compact_revision,
-            hash_revision: if etcd_line::since_3_6() {
+            hash_revision: if etcd_version::since_3_6() {
                 found.revision
             } else {
                 0
@@ -275,7 +275,7 @@ fn alarm_text(alarm: &pb::AlarmMember) -> String {
     if alarm.alarm != AlarmType::None as i32 {
         text += &format!("alarm:{} ", alarm.alarm().as_str_name());
     }
-    if etcd_line::since_3_7() {
+    if etcd_version::since_3_7() {
         text.pop();
     }
     text

@@ -130,7 +130,7 @@ impl Server {
             .unwrap_or_else(|| "to_be_decided".into());
         crate::info!("etcdserver/server.go:864", "starting etcd server",
             "local-member-id" => format!("{:x}", self.id()),
-            "local-server-version" => etcd_line::version(),
+            "local-server-version" => etcd_version::version(),
             "cluster-id" => format!("{:x}", self.cluster_id()),
             "cluster-version" => version);
     }

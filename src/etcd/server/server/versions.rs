@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use etcd_line::{Line, major_minor, since_3_6};
+use etcd_version::{Line, major_minor, since_3_6};
 use mvcc::{Membership, Store};
 use wire::{
     etcdserverpb::{InternalRaftRequest, Request},
@@ -96,7 +96,7 @@ impl Server {
     /// What each member reports, including this one; `None` if one is unreachable.
     pub(super) async fn member_versions(&self) -> Option<Vec<PeerVersions>> {
         let mut all = vec![PeerVersions {
-            server: etcd_line::version().into(),
+            server: etcd_version::version().into(),
             cluster: self.cluster_version().unwrap_or_default(),
         }];
         let membership = self.membership();
@@ -172,7 +172,7 @@ pub(super) fn adopt(store: &Store) -> Result<(), EtcdError> {
         if membership.downgrade.enabled {
             crate::info!("version/monitor.go:125", "The server is ready to downgrade",
                 "target-version" => membership.downgrade.target_version,
-                "server-version" => etcd_line::version());
+                "server-version" => etcd_version::version());
         }
     }
     Ok(())
@@ -213,7 +213,10 @@ fn check_cluster(membership: &Membership) -> Result<(), EtcdError> {
         });
     }
     let fields = [
-        ("current-server-version", log::field(etcd_line::version())),
+        (
+            "current-server-version",
+            log::field(etcd_version::version()),
+        ),
         (field, log::field(version)),
     ];
     log::write(log::Level::Fatal, None, CALLER, &message, &fields);

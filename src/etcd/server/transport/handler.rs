@@ -4,7 +4,7 @@ use std::{io, sync::Arc};
 
 use axum::{body::Body, extract::Request, response::Response};
 use bytes::{Buf, Bytes};
-use etcd_line::major_minor;
+use etcd_version::major_minor;
 use futures_util::StreamExt;
 use http::{HeaderMap, Method, StatusCode};
 use http_body_util::{BodyExt, Limited};
@@ -117,7 +117,7 @@ impl RaftTransport {
         };
         response.headers_mut().insert(
             "X-Server-Version",
-            http::HeaderValue::from_static(etcd_line::version()),
+            http::HeaderValue::from_static(etcd_version::version()),
         );
         self.with_cluster_id(response)
     }
@@ -317,7 +317,7 @@ impl RaftTransport {
             text(headers, "X-Etcd-Cluster-ID"),
         );
         let own_cluster = format!("{:x}", self.shared.identity.cluster_id);
-        let local = etcd_line::version();
+        let local = etcd_version::version();
         let reason = if major_minor(server) < major_minor(MIN_CLUSTER_VERSION) {
             Some(format!(
                 "remote version is too low: remote[{name}]={server}, local={local}"
@@ -337,7 +337,7 @@ impl RaftTransport {
             ("local-member-cluster-id", own_cluster.clone()),
             (
                 "local-member-server-version",
-                etcd_line::version().to_owned(),
+                etcd_version::version().to_owned(),
             ),
             (
                 "local-member-server-minimum-cluster-version",

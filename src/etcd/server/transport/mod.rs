@@ -169,7 +169,7 @@ impl Shared {
             .method(method)
             .uri(format!("{}{path}", url.trim_end_matches('/')))
             .header("X-Server-From", hex_header(self.identity.member_id))
-            .header("X-Server-Version", etcd_line::version())
+            .header("X-Server-Version", etcd_version::version())
             .header("X-Min-Cluster-Version", MIN_CLUSTER_VERSION)
             .header("X-Etcd-Cluster-ID", hex_header(self.identity.cluster_id))
             .header("X-PeerURLs", &self.peer_urls)

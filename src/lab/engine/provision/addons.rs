@@ -1,8 +1,8 @@
-//! Chooses a cluster's add-ons from the depot's manifests.
+//! Chooses a cluster's add-ons from the mirror's manifests.
 
 use std::net::Ipv4Addr;
 
-use depot::addons::{MANIFESTS, Manifest, Settings};
+use mirror::addons::{MANIFESTS, Manifest, Settings};
 
 use super::POD_SUBNET;
 use lab_format::model::{Cluster, Network};

@@ -114,9 +114,9 @@ fn probe(target: &str, kind: &str) -> String {
 }
 
 /// The flags that etcd 3.6 renamed.
-fn etcd_features(line: etcd_line::Line) -> [&'static str; 2] {
+fn etcd_features(line: etcd_version::Line) -> [&'static str; 2] {
     match line {
-        etcd_line::Line::V3_5 => [
+        etcd_version::Line::V3_5 => [
             "--experimental-initial-corrupt-check=true",
             "--experimental-watch-progress-notify-interval=5s",
         ],
@@ -129,7 +129,7 @@ fn etcd_features(line: etcd_line::Line) -> [&'static str; 2] {
 
 /// `etcd.yaml` of the member `name`; `initial_cluster` names all members.
 pub fn etcd(
-    line: etcd_line::Line,
+    line: etcd_version::Line,
     name: &str,
     address: Ipv4Addr,
     initial_cluster: &str,

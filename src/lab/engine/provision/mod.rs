@@ -197,7 +197,7 @@ pub fn nodes(
     for node in &mut sandbox.nodes {
         node.files.push(profile(lab));
         node.files.push(File::new(
-            etcd_line::NODE_FILE,
+            etcd_version::NODE_FILE,
             format!("{}\n", lab.etcd.name()),
         ));
     }
@@ -381,7 +381,7 @@ fn manifest_file(pod: &str, text: String) -> File {
 
 /// The member beside an API server: its certificates and its static Pod.
 fn stacked_member_files(
-    line: etcd_line::Line,
+    line: etcd_version::Line,
     pki: &ClusterPki,
     name: &str,
     address: Ipv4Addr,

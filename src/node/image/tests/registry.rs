@@ -158,7 +158,7 @@ fn failed_pulls_leave_nothing_behind() {
     );
 }
 
-mod built_referees {
+mod built_references {
     use std::process::{Child, Command};
     use std::time::Duration;
 
@@ -174,7 +174,7 @@ mod built_referees {
     }
 
     #[test]
-    #[ignore = "needs docker-registry and skopeo from .ci/image-referees"]
+    #[ignore = "needs docker-registry and skopeo from .ci/image-references"]
     fn images_round_trip_through_a_real_registry() {
         let (dir, store) = new_store();
         let (dir, host) = (dir.path(), format!("127.0.0.1:{}", testkit::free_port()));

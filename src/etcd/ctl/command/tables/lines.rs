@@ -1,6 +1,6 @@
 //! What the later release lines change in the commands and flags of 3.5.
 
-use etcd_line::Line;
+use etcd_version::Line;
 
 use super::ctl::{CONSISTENCY, switch, text};
 use crate::command as run;

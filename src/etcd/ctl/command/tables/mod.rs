@@ -7,7 +7,7 @@ mod utl;
 
 use std::sync::LazyLock;
 
-use etcd_line::Line;
+use etcd_version::Line;
 
 use crate::flags::{Flag, Kind, Program};
 

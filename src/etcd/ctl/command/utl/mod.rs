@@ -14,12 +14,12 @@ use crate::flags::Invocation;
 
 /// Since 3.6, fails if a database is missing. Since 3.7, also waits `--timeout` for its lock.
 pub fn await_database(invocation: &Invocation, file: &Path) -> Outcome {
-    if etcd_line::since_3_6()
+    if etcd_version::since_3_6()
         && let Err(error) = std::fs::metadata(file)
     {
         return Err(Exit::error(go::os::path_error("stat", file, &error)));
     }
-    if !etcd_line::since_3_7() {
+    if !etcd_version::since_3_7() {
         return Ok(());
     }
     let timeout_nanos = invocation.parsed.duration("timeout");

@@ -223,14 +223,14 @@ async fn check_compatible(
     own: u64,
     peers: &dyn PeerClient,
 ) -> Result<(), EtcdError> {
-    let highest = etcd_line::Line::current().numbers();
+    let highest = etcd_version::Line::current().numbers();
     let mut told = false;
     for member in existing.iter().filter(|member| member.id != own) {
         for url in &member.peer_urls {
             let Ok(versions) = peers.version(url.clone(), Duration::from_secs(5)).await else {
                 continue;
             };
-            if let Some(version) = etcd_line::major_minor(&versions.cluster) {
+            if let Some(version) = etcd_version::major_minor(&versions.cluster) {
                 if version < (3, 0) || version > highest {
                     return Err(start_error("incompatible with current running cluster"));
                 }

@@ -121,7 +121,7 @@ pub(super) fn restart(
     };
     let stored = backend.store.membership();
     membership.downgrade = stored.downgrade.clone();
-    if etcd_line::since_3_6() {
+    if etcd_version::since_3_6() {
         membership.version = stored.version.clone();
     }
     cluster_log::recovered(identity, &membership);

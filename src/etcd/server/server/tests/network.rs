@@ -183,7 +183,7 @@ impl PeerClient for MemoryNetwork {
         Box::pin(async move {
             let server = self.server(&url)?;
             Ok(PeerVersions {
-                server: etcd_line::version().into(),
+                server: etcd_version::version().into(),
                 cluster: server
                     .cluster_version()
                     .unwrap_or_else(|| "not_decided".into()),

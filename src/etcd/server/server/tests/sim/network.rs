@@ -278,7 +278,7 @@ impl PeerClient for Port {
     fn version(&self, url: String, _: Duration) -> Answer<'_, PeerVersions> {
         self.ask(&url, async |server| {
             Ok(PeerVersions {
-                server: etcd_line::version().into(),
+                server: etcd_version::version().into(),
                 cluster: server.cluster_version().unwrap_or("not_decided".into()),
             })
         })

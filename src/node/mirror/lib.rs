@@ -71,9 +71,9 @@ fn program(name: &str) -> PathBuf {
 }
 
 /// A script that runs one of etcd's programs as `line`; `None` if a link to [`program`] does that.
-fn launcher(name: &str, line: etcd_line::Line) -> Option<String> {
-    (line != etcd_line::Line::installed()).then(|| {
-        let (variable, line, program) = (etcd_line::VARIABLE, line.name(), program(name));
+fn launcher(name: &str, line: etcd_version::Line) -> Option<String> {
+    (line != etcd_version::Line::installed()).then(|| {
+        let (variable, line, program) = (etcd_version::VARIABLE, line.name(), program(name));
         format!(
             "#!/bin/bash\n{variable}={line} exec -a {name} {} \"$@\"\n",
             program.display()

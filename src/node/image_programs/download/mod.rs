@@ -1,4 +1,4 @@
-//! `curl` and GNU `wget`, for HTTP/1.1 with or without TLS. They also serve the depot's URLs.
+//! `curl` and GNU `wget`, for HTTP/1.1 with or without TLS. They also serve the mirror's URLs.
 
 mod client;
 pub mod curl;
@@ -34,10 +34,10 @@ fn parse(program: &'static str, spec: &'static str, args: &[String]) -> Result<O
 /// Executes the host's program instead. If there is none, it fails with `reason`.
 fn defer_to_host(program: &str, args: &[String], reason: &str) -> Outcome {
     let path = Path::new("/usr/bin").join(program);
-    let needs_depot = args
+    let needs_mirror = args
         .iter()
-        .any(|url| depot::download(url) != depot::Answer::Foreign);
-    if !needs_depot && path.canonicalize().ok() != env::current_exe().ok() {
+        .any(|url| mirror::download(url) != mirror::Answer::Foreign);
+    if !needs_mirror && path.canonicalize().ok() != env::current_exe().ok() {
         let _ = Command::new(path).arg0(program).args(args).exec();
     }
     eprintln!("{reason}");

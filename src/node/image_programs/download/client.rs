@@ -5,7 +5,7 @@ use std::net::{SocketAddr, TcpStream, ToSocketAddrs as _};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-use depot::Answer;
+use mirror::Answer;
 
 use super::tls::{self, Tls};
 use crate::web::client::{self, Url};
@@ -20,7 +20,7 @@ pub enum Failure {
     Connect(io::Error),
     Tls(tls::Failure),
     Transfer(io::Error),
-    /// The depot knows the URL, but can't serve it for this reason.
+    /// The mirror knows the URL, but can't serve it for this reason.
     Unavailable(String),
 }
 
@@ -32,7 +32,7 @@ pub enum Step<'a> {
     Connected(SocketAddr),
     Secured(&'a rustls::ClientConnection),
     Sending,
-    /// A remark on a file from the depot.
+    /// A remark on a file from the mirror.
     Note(&'a str),
 }
 
@@ -96,7 +96,7 @@ impl Client<'_> {
         request: &Request,
         report: &mut dyn FnMut(Step<'_>),
     ) -> Result<Response, Failure> {
-        let mut response = match depot::download(&request.url.to_string()) {
+        let mut response = match mirror::download(&request.url.to_string()) {
             Answer::Foreign => self.exchange(request, report)?,
             Answer::Refused(reason) => return Err(Failure::Unavailable(reason)),
             Answer::NotFound => {

@@ -29,7 +29,7 @@ pub fn release(name: &str, programs: &[&str]) -> Vec<u8> {
         b"",
     );
     // 3.4 gets the programs of 3.5.
-    let line = etcd_line::Line::of(name.trim_start_matches("etcd-")).unwrap_or_default();
+    let line = etcd_version::Line::of(name.trim_start_matches("etcd-")).unwrap_or_default();
     for program_name in programs {
         written = written.and_then(|()| {
             let mut header = header(EntryType::Symlink, 0o777, 0);

@@ -20,7 +20,7 @@ fn run(script: &str) -> String {
         node.files
             .push(File::new("/root/registry.py", include_str!("registry.py")));
     });
-    node.bash(&[include_str!("referees.sh"), script].concat())
+    node.bash(&[include_str!("references.sh"), script].concat())
 }
 
 #[test]

@@ -1,5 +1,5 @@
-//! Runs the scripts in `image_applets/` with the programs of the built-in images, and with
-//! Debian's builds of the real ones (`.ci/image-referees`).
+//! Runs the scripts in `image_programs/` with the programs of the built-in images, and with
+//! Debian's builds of the real ones (`.ci/image-references`).
 
 use std::net::UdpSocket;
 use std::os::unix::fs::symlink;
@@ -13,7 +13,7 @@ use testkit::Transcript;
 
 use crate::support::{Home, free_port, program, run};
 
-const REFEREES: [&str; 6] = [
+const REFERENCES: [&str; 6] = [
     "busybox",
     "httpd",
     "nginx",
@@ -29,7 +29,7 @@ fn transcript(script: &str, is_ours: bool) -> Transcript {
     let home = Home::new();
     let (dir, mut bash) = (home.path(), Command::new("bash"));
     fs::create_dir(dir.join("bin")).unwrap();
-    for name in REFEREES {
+    for name in REFERENCES {
         let target = if is_ours {
             program()
         } else {
@@ -62,7 +62,7 @@ fn transcript(script: &str, is_ours: bool) -> Transcript {
     ];
     bash.args([
         "-c",
-        &format!("{}{script}", include_str!("image_applets/prelude.sh")),
+        &format!("{}{script}", include_str!("image_programs/prelude.sh")),
     ])
     .env(
         "PATH",
@@ -140,35 +140,35 @@ fn compare(name: &str, script: &str) {
 
 #[test]
 fn nginx_answers_like_the_real_one() {
-    compare("nginx", include_str!("image_applets/nginx.sh"));
+    compare("nginx", include_str!("image_programs/nginx.sh"));
 }
 
 #[test]
 fn nginx_rejects_the_same_configurations() {
     compare(
         "nginx-config",
-        include_str!("image_applets/nginx-config.sh"),
+        include_str!("image_programs/nginx-config.sh"),
     );
 }
 
 #[test]
 fn httpd_answers_like_the_real_one() {
-    compare("httpd", include_str!("image_applets/httpd.sh"));
+    compare("httpd", include_str!("image_programs/httpd.sh"));
 }
 
 #[test]
 fn redis_answers_like_the_real_one() {
-    compare("redis", include_str!("image_applets/redis.sh"));
+    compare("redis", include_str!("image_programs/redis.sh"));
 }
 
 #[test]
 fn tools_answer_like_the_real_ones() {
-    compare("tools", include_str!("image_applets/tools.sh"));
+    compare("tools", include_str!("image_programs/tools.sh"));
 }
 
 #[test]
 fn curl_and_wget_answer_like_the_real_ones() {
-    compare("download", include_str!("image_applets/download.sh"));
+    compare("download", include_str!("image_programs/download.sh"));
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The URLs that the depot serves.
+//! The URLs that the mirror serves.
 
 use crate::{addons, archive};
 
@@ -30,7 +30,7 @@ pub struct Asset {
 /// The result of looking up a URL.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Answer {
-    /// Not one of the depot's URLs.
+    /// Not one of the mirror's URLs.
     Foreign,
     /// The publisher has no such file.
     NotFound,
