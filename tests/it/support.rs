@@ -1,6 +1,10 @@
 //! Shared helpers for lab tests: temporary home directories, commands with timeouts, and checks for
 //! leftovers on the host.
 
+pub mod etcd;
+pub mod name_server;
+pub mod process;
+
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::io::{Read, Write as _};
@@ -489,7 +493,7 @@ pub fn again_as_an_ordinary_user(module: &str, skip: &[&str]) {
     let module = module.split_once("::").map_or("", |(_, rest)| rest);
     let mut command = Command::new(&tests);
     command.args([&format!("{module}::"), "--test-threads=2"]);
-    for name in skip.iter().chain(&["an_ordinary_user_too"]) {
+    for name in skip.iter().chain(&["tests_pass_as_an_ordinary_user"]) {
         command.args(["--skip", name]);
     }
     let output = command

@@ -1,5 +1,5 @@
 //! Tests of the operation counters. The expected values are etcd 3.5.16's;
-//! `tests/it/etcd_metrics.rs` compares them with a live server.
+//! `tests/it/etcd/metrics.rs` compares them with a live server.
 
 use pb::compare::{CompareResult, CompareTarget, TargetUnion};
 use pb::request_op::Request as Op;

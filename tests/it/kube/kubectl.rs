@@ -1,0 +1,400 @@
+//! Our `kubectl` against upstream's 1.37, live or recorded: the same command lines must give
+//! the same standard output, standard error and exit status.
+//!
+//! Each side gets its own instance of our API server, so rows may change objects. Ages, UIDs,
+//! versions and addresses are masked. A row is a line in `kubectl/*.rows`: the
+//! command line and, after `<<<`, its standard input, with `\n` for line breaks. `NS` is the
+//! name of a namespace or node. A row that starts with `+` is setup, always run by our kubectl.
+//!
+//! A row whose timeout is meant to expire uses `TIMEOUT` as the duration, and must be repeatable.
+//! Avoid output that follows the order of a Go map, such as `label --list` with two labels.
+
+mod clients;
+mod coverage;
+mod describe;
+mod masks;
+mod proxy;
+
+use std::fs;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+
+use base64::Engine as _;
+use masks::{is_age, mask, mask_dates, mask_word};
+use testkit::{Transcript, reference};
+
+use crate::etcd::etcdctl::side::{SIDES, Side};
+use crate::support::{free_port, peer};
+
+/// What `NS` in a row stands for.
+const NAME: &str = "ns-sample";
+
+/// What `TIMEOUT` stands for. On a busy machine a short timeout can expire before the first
+/// response, so the next one is tried if the answer isn't the recorded one. None is a whole
+/// number of seconds, where it would race with the polling of upstream kubectl.
+const TIMEOUTS: [&str; 4] = ["700ms", "2700ms", "5700ms", "20700ms"];
+
+/// Our API server and its etcd.
+struct Server {
+    dir: tempfile::TempDir,
+    port: u16,
+    processes: Vec<Child>,
+}
+
+impl Drop for Server {
+    fn drop(&mut self) {
+        for process in self.processes.iter_mut().rev() {
+            // They may be gone already.
+            let _ = process.kill();
+            let _ = process.wait();
+        }
+    }
+}
+
+/// Writes `ca.crt`, the key pairs `apiserver` and `admin`, and `sa.key` with `sa.pub`.
+pub fn certificates(dir: &Path) {
+    use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
+    let named = |name: &str, organization: Option<&str>| {
+        let mut params =
+            CertificateParams::new(vec!["localhost".to_owned(), "127.0.0.1".to_owned()])
+                .expect("names");
+        params.distinguished_name.push(DnType::CommonName, name);
+        if let Some(organization) = organization {
+            params
+                .distinguished_name
+                .push(DnType::OrganizationName, organization);
+        }
+        params
+    };
+    let mut ca = named("kubernetes", None);
+    ca.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    let ca_key = KeyPair::generate().expect("a key");
+    let certificate = ca.self_signed(&ca_key).expect("a certificate");
+    fs::write(dir.join("ca.crt"), certificate.pem()).expect("written");
+    let issuer = Issuer::new(ca, ca_key);
+    for (file, params) in [
+        ("apiserver", named("kube-apiserver", None)),
+        ("admin", named("kubernetes-admin", Some("system:masters"))),
+    ] {
+        let key = KeyPair::generate().expect("a key");
+        let certificate = params.signed_by(&key, &issuer).expect("a certificate");
+        fs::write(dir.join(format!("{file}.crt")), certificate.pem()).expect("written");
+        fs::write(dir.join(format!("{file}.key")), key.serialize_pem()).expect("written");
+    }
+    let tokens = KeyPair::generate().expect("a key");
+    fs::write(dir.join("sa.key"), tokens.serialize_pem()).expect("written");
+    fs::write(dir.join("sa.pub"), tokens.public_key_pem()).expect("written");
+}
+
+impl Server {
+    fn start() -> Self {
+        let dir = tempfile::tempdir().expect("a directory");
+        certificates(dir.path());
+        let mut etcd = peer("3.5/etcd");
+        let (client, peer, secure) = (free_port(), free_port(), free_port());
+        let quiet = |command: &mut Command| {
+            command
+                .stdout(Stdio::null())
+                .stderr(Stdio::null())
+                .spawn()
+                .expect("it starts")
+        };
+        let etcd = quiet(etcd.args([
+            format!("--data-dir={}", dir.path().join("data").display()),
+            format!("--listen-client-urls=http://127.0.0.1:{client}"),
+            format!("--advertise-client-urls=http://127.0.0.1:{client}"),
+            format!("--listen-peer-urls=http://127.0.0.1:{peer}"),
+            format!("--initial-advertise-peer-urls=http://127.0.0.1:{peer}"),
+            format!("--initial-cluster=default=http://127.0.0.1:{peer}"),
+        ]));
+        let file = |name: &str| dir.path().join(name).display().to_string();
+        let api = quiet(Command::new(env!("CARGO_BIN_EXE_kubedrill")).args([
+            "kube-apiserver".to_owned(),
+            format!("--etcd-servers=http://127.0.0.1:{client}"),
+            format!("--secure-port={secure}"),
+            "--bind-address=127.0.0.1".to_owned(),
+            "--advertise-address=127.0.0.1".to_owned(),
+            "--service-cluster-ip-range=10.96.0.0/12".to_owned(),
+            "--authorization-mode=Node,RBAC".to_owned(),
+            "--service-account-issuer=https://kubernetes.default.svc.cluster.local".to_owned(),
+            format!("--client-ca-file={}", file("ca.crt")),
+            format!("--tls-cert-file={}", file("apiserver.crt")),
+            format!("--tls-private-key-file={}", file("apiserver.key")),
+            format!("--service-account-key-file={}", file("sa.pub")),
+            format!("--service-account-signing-key-file={}", file("sa.key")),
+        ]));
+        let kubeconfig = format!(
+            "apiVersion: v1\nkind: Config\ncurrent-context: kubernetes-admin@kubernetes\n\
+             clusters: [{{name: kubernetes, cluster: {{server: \"https://127.0.0.1:{secure}\", certificate-authority: {}}}}}]\n\
+             users: [{{name: kubernetes-admin, user: {{client-certificate: {}, client-key: {}}}}}]\n\
+             contexts: [{{name: kubernetes-admin@kubernetes, context: {{cluster: kubernetes, user: kubernetes-admin}}}}]\n",
+            file("ca.crt"),
+            file("admin.crt"),
+            file("admin.key")
+        );
+        fs::write(dir.path().join("config"), kubeconfig).expect("written");
+        let server = Self {
+            dir,
+            port: secure,
+            processes: vec![etcd, api],
+        };
+        let deadline = Instant::now() + Duration::from_secs(30);
+        while server.run(Side::Ours, "get --raw /readyz", None).2 != Some(0) {
+            assert!(
+                Instant::now() < deadline,
+                "the API server did not come up within 30 s"
+            );
+            std::thread::sleep(Duration::from_millis(100));
+        }
+        server
+    }
+
+    /// What a command says, without what may differ between two runs.
+    fn run(&self, side: Side, line: &str, input: Option<&str>) -> (String, String, Option<i32>) {
+        let (out, err, code) = self.raw(side, line, input);
+        (mask(&self.anonymous(out)), mask(&self.anonymous(err)), code)
+    }
+
+    /// Masks this server's directory, port and credentials.
+    fn anonymous(&self, mut text: String) -> String {
+        for file in ["ca.crt", "admin.crt", "admin.key"] {
+            let pem = fs::read(self.dir.path().join(file)).expect("a file");
+            let encoded = base64::engine::general_purpose::STANDARD.encode(pem);
+            text = text.replace(&encoded, &format!("BASE64({file})"));
+        }
+        text.replace(&*self.dir.path().to_string_lossy(), "DIR")
+            .replace(&format!(":{}", self.port), ":SECURE")
+    }
+
+    /// Adds a row's arguments and environment to a client's command.
+    fn prepare(&self, mut command: Command, line: &str) -> Command {
+        let dir = self.dir.path();
+        command
+            .env_clear()
+            .env("PATH", std::env::var_os("PATH").unwrap_or_default())
+            .env("KUBECONFIG", dir.join("config"))
+            .env("HOME", dir)
+            .env("TMPDIR", dir)
+            .env("KUBE_EDITOR", "sed -i s/nginx:./nginx:9/")
+            .env("TZ", "UTC")
+            // Upstream kubectl spends a quarter of its short life collecting garbage.
+            .env("GOGC", "off")
+            .current_dir(dir);
+        for word in words(line) {
+            match word.as_str() {
+                word if word.starts_with("KUBE_EDITOR=") => {
+                    command.env("KUBE_EDITOR", word.trim_start_matches("KUBE_EDITOR="))
+                }
+                "PATH=DIR" => command.env("PATH", dir),
+                word => command.arg(word.replace("NS", NAME)),
+            };
+        }
+        command
+    }
+
+    fn raw(&self, side: Side, line: &str, input: Option<&str>) -> (String, String, Option<i32>) {
+        self.output(kubectl(side), line, input)
+    }
+
+    fn output(
+        &self,
+        program: Command,
+        line: &str,
+        input: Option<&str>,
+    ) -> (String, String, Option<i32>) {
+        let input = input.unwrap_or_default().replace("\\n", "\n");
+        let output = assert_cmd::Command::from_std(self.prepare(program, line))
+            .write_stdin(input.replace("NS", NAME))
+            .timeout(Duration::from_secs(120))
+            .output()
+            .expect("the client runs");
+        let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+        (
+            text(&output.stdout),
+            masks::without_delays(&text(&output.stderr)),
+            output.status.code(),
+        )
+    }
+
+    /// Replaces `UID(TYPE/NAME)` with that object's UID.
+    fn with_uid(&self, input: &str) -> String {
+        let Some((object, _)) = input
+            .split_once("UID(")
+            .and_then(|(_, rest)| rest.split_once(')'))
+        else {
+            return input.to_owned();
+        };
+        let line = format!("get {object} -o jsonpath={{.metadata.uid}}");
+        input.replace(
+            &format!("UID({object})"),
+            &self.raw(Side::Ours, &line, None).0,
+        )
+    }
+
+    /// Runs a row with `TIMEOUT`. `expected` is `None` while recording.
+    fn expire(&self, side: Side, row: &str, expected: Option<&str>) -> String {
+        let mut answer = String::new();
+        for timeout in &TIMEOUTS[usize::from(expected.is_none())..] {
+            let (out, err, code) = self.run(side, &row.replace("TIMEOUT", timeout), None);
+            answer = testkit::outcome(code, &out, &err);
+            if expected.is_none_or(|expected| expected == answer) {
+                break;
+            }
+        }
+        answer
+    }
+
+    /// Runs all rows with one side's kubectl.
+    fn answers(&self, side: Side, rows: &str, recorded: Option<&Transcript>) -> Transcript {
+        let mut answers = Transcript::default();
+        for row in rows
+            .lines()
+            .filter(|row| !row.is_empty() && !row.starts_with('#'))
+        {
+            let (line, input) = row
+                .split_once(" <<< ")
+                .map_or((row, None), |(line, input)| (line, Some(input)));
+            let input = input.map(|input| self.with_uid(input));
+            let input = input.as_deref();
+            if let Some(setup) = line.strip_prefix('+') {
+                let (_, err, code) = self.run(Side::Ours, setup, input);
+                assert_eq!(code, Some(0), "{row}: {err}");
+                answers.add(row, "(setup)");
+            } else if line.contains("TIMEOUT") {
+                let expected = recorded.map(|recorded| recorded.answer(row));
+                answers.add(row, self.expire(side, row, expected));
+            } else {
+                let (out, err, code) = self.run(side, line, input);
+                answers.add(row, testkit::outcome(code, &out, &err));
+            }
+        }
+        answers
+    }
+}
+
+fn kubectl(side: Side) -> Command {
+    match side {
+        Side::Theirs => Command::new(reference("k1.37/kubectl")),
+        _ => {
+            let mut command = Command::new(env!("CARGO_BIN_EXE_kubedrill"));
+            command.arg("kubectl");
+            command
+        }
+    }
+}
+
+/// The directory of the tables, relative to the package, where Cargo runs tests.
+const DATA: &str = "tests/it/kube/kubectl";
+
+fn read(file: &str) -> String {
+    fs::read_to_string(Path::new(DATA).join(file)).expect(file)
+}
+
+/// Compares a table, for which each side gets a new server.
+fn compare(name: &str, start: fn() -> Server) {
+    let (fixture, rows) = (format!("kubectl/{name}"), read(&format!("{name}.rows")));
+    let recorded = testkit::expected(&fixture);
+    testkit::compare(&fixture, SIDES, |side| {
+        start().answers(side, &rows, recorded.as_ref())
+    });
+}
+
+/// Splits a line as a shell would, as far as single quotes go.
+fn words(line: &str) -> Vec<String> {
+    let (mut words, mut word, mut quoted, mut begun) = (Vec::new(), String::new(), false, false);
+    for c in line.chars() {
+        match c {
+            '\'' => {
+                quoted = !quoted;
+                begun = true;
+            }
+            ' ' if !quoted => {
+                if begun {
+                    words.push(std::mem::take(&mut word));
+                }
+                begun = false;
+            }
+            other => {
+                word.push(other);
+                begun = true;
+            }
+        }
+    }
+    if begun {
+        words.push(word);
+    }
+    words
+}
+
+const WEB: &str = include_str!("kubectl/web.yaml");
+
+fn server_with_files() -> Server {
+    let server = Server::start();
+    let dir = server.dir.path();
+    let write = |name: &str, text: &str| fs::write(dir.join(name), text).expect("written");
+    write("web.yaml", WEB);
+    write(
+        "web2.yaml",
+        &WEB.replace("nginx:1", "nginx:2")
+            .replace("replicas: 1", "replicas: 2"),
+    );
+    write(
+        "bad.yaml",
+        &WEB.replace("image: nginx:1", "imagee: x\n        image: nginx:1"),
+    );
+    write("widgets.yaml", &read("widgets.yaml"));
+    write("pod.yaml", include_str!("kubectl/pod.yaml"));
+    write(
+        "unknown.yaml",
+        "apiVersion: foo/v1\nkind: Bar\nmetadata: {name: x}\n",
+    );
+    write("nokind.yaml", "a: 1\n");
+    write("noyaml.yaml", "a: 1\nb: c: d\n");
+    write("empty.yaml", "");
+    write("columns.txt", "NAME KIND\n.metadata.name .kind\n");
+    write("path.txt", "{.kind}");
+    write("template.txt", "{{.kind}}");
+    write("kubectl-version", "");
+    std::os::unix::fs::symlink("/bin/sh", dir.join("kubectl-my_shell")).expect("a link");
+    write(
+        "elsewhere.yaml",
+        "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: x, namespace: other}\n",
+    );
+    server
+}
+
+#[test]
+fn objects_by_command_line() {
+    compare("objects", server_with_files);
+}
+
+#[test]
+fn objects_by_file() {
+    compare("files", server_with_files);
+}
+
+#[test]
+fn completions_match_the_reference() {
+    compare("completion", Server::start);
+}
+
+#[test]
+fn generators_need_no_server() {
+    compare("generators", server_with_files);
+}
+
+#[test]
+fn other_verbs_and_formats() {
+    compare("verbs", server_with_files);
+}
+
+#[test]
+fn mistakes_and_edge_cases() {
+    compare("mistakes", server_with_files);
+}
+
+#[test]
+fn custom_kinds() {
+    compare("custom", server_with_files);
+}

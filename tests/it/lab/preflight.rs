@@ -1,0 +1,114 @@
+//! On a machine that is too small or not set up for labs, kubedrill says at once what is wrong and
+//! how to fix it.
+
+use std::process::Command;
+use std::time::Duration;
+
+use crate::support::{Ended, Home, LAB, program, run};
+
+/// The status of `kubedrill` where the host can't run labs.
+const HOST: i32 = 4;
+
+/// Less than the minute that a lab would wait in vain, and enough for a busy machine.
+const AT_ONCE: Duration = Duration::from_secs(45);
+
+/// `kubedrill` with its home on `$HOME_DIR`, after `trouble` has been brought about by root of
+/// a user namespace with mounts of its own.
+fn after(trouble: &str, args: &[&str], input: &str) -> Ended {
+    let home = Home::new();
+    let line = format!("set -e; home=$KUBEDRILL_HOME\n{trouble}\nexec \"$0\" \"$@\"");
+    let mut command = Command::new("unshare");
+    command
+        .args(["--map-root-user", "--mount", "sh", "-c", &line])
+        .arg(program())
+        .args(args);
+    home.set_up(&mut command);
+    run(&mut command, input)
+}
+
+#[test]
+fn missing_requirements_are_reported_before_a_lab_starts() {
+    for (trouble, named) in [
+        (
+            "mount -t tmpfs -o size=4m tmpfs $home",
+            "MiB left, but the lab needs",
+        ),
+        (
+            "mount -t tmpfs -o nr_inodes=50 tmpfs $home",
+            "more files (inodes)",
+        ),
+        ("mount -t tmpfs -o noexec tmpfs $home", "mounted `noexec`"),
+        (
+            "mount -t tmpfs -o ro tmpfs $home",
+            "not writable (read-only file system)",
+        ),
+        ("KUBEDRILL_HOME=/proc/1", "not writable"),
+        (
+            "echo 0 >/proc/sys/user/max_user_namespaces",
+            "sysctl -w user.max_user_namespaces",
+        ),
+    ] {
+        for args in [&["start", LAB][..], &["doctor"]] {
+            let ended = after(trouble, args, "").expect(HOST);
+            let said = ended.stdout + &ended.stderr;
+            assert!(said.contains(named), "{trouble}: {said}");
+            assert!(ended.took < AT_ONCE, "{trouble}: {:?}", ended.took);
+        }
+    }
+}
+
+#[test]
+fn an_exam_names_a_read_only_home() {
+    let trouble = "mount -t tmpfs -o ro tmpfs $home";
+    let ended = after(trouble, &["exam", "mixed"], "").expect(HOST);
+    assert!(ended.stderr.contains("not writable"), "{ended:?}");
+}
+
+#[test]
+fn unwritable_temporary_directories_are_reported() {
+    let trouble = "mount -t tmpfs -o ro tmpfs $home; export TMPDIR=$home";
+    let ended = after(trouble, &["verify", "etcd-health"], "").expect(HOST);
+    assert!(ended.stderr.contains("set TMPDIR"), "{ended:?}");
+}
+
+#[test]
+fn a_full_disk_is_not_graded_as_a_wrong_answer() {
+    let ended = after(
+        "mount -t tmpfs -o size=300m tmpfs $home",
+        &["start", LAB, "--discard"],
+        "cat /dev/zero >/root/filler 2>&1",
+    );
+    let ended = ended.expect(HOST);
+    assert!(
+        ended.stderr.contains("is full, so the nodes can't write"),
+        "{ended:?}"
+    );
+    assert!(!ended.stdout.contains("points"), "{ended:?}");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn only_network_labs_need_nftables() {
+    let call = nix::libc::SYS_socket;
+    let script = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/it/lab/preflight/without_netfilter.py"
+    );
+    let trouble = format!(r#"exec python3 '{script}' {call} "$0" "$@""#);
+    let doctor = after(&trouble, &["doctor"], "").expect(0).stdout;
+    assert!(
+        doctor.contains("limited  kernel") && doctor.contains("CONFIG_NF_TABLES"),
+        "{doctor}"
+    );
+
+    let home = Home::new();
+    let start = |shape, script| {
+        let lab = home.bare_lab(shape).display().to_string();
+        after(&trouble, &["start", "--discard", &lab], script)
+    };
+    let refused = start("network = 'ptp'", "").expect(HOST);
+    assert!(refused.stderr.contains("CONFIG_NF_TABLES"), "{refused:?}");
+    let script = "kubectl create deployment web --image=nginx && \
+        kubectl rollout status deployment web --timeout=100s && touch /root/none";
+    start("workers = 1", script).expect(0);
+}

@@ -1,0 +1,173 @@
+//! A lab goes on when its nodes reboot, and when the program that runs it is replaced.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use crate::support::{Home, Running, UNTIL_OK, again_as_an_ordinary_user, program, run};
+
+const PACK: &str = "[pack]\nid = \"trial\"\ntitle = \"A trial\"\nminutes = 30\n";
+
+/// A lab that is solved as long as its API server answers.
+fn lab(home: &Home, name: &str, workers: u32) -> String {
+    let dir = home.path().join("labs").join(name);
+    fs::create_dir_all(&dir).expect("a directory");
+    let text = format!(
+        "[lab]\nid = \"{name}\"\ntitle = \"A cluster\"\ncompetencies = [\"storage/none\"]\n\n\
+         [cluster]\nsystem_addons = false\nworkers = {workers}\n\n[[task]]\nid = \"none\"\n\
+         text = \"None.\"\n\n[[task.check]]\ncommand = \"kubectl get namespace default\"\n"
+    );
+    fs::write(dir.join("lab.toml"), text).expect("the lab is written");
+    dir.display().to_string()
+}
+
+/// The exam `trial`, of two such labs.
+fn pack(home: &Home) {
+    let mut text = PACK.to_owned();
+    for name in ["one", "two"] {
+        lab(home, name, 0);
+        text +=
+            &format!("\n[[item]]\nlab = \"{name}\"\nweight = 50\ncompetency = \"storage/none\"\n");
+    }
+    fs::create_dir_all(home.path().join("labs/packs")).expect("a directory");
+    fs::write(home.path().join("labs/packs/trial.toml"), text).expect("the pack is written");
+}
+
+/// Runs a copy of the program on a terminal. The shell makes the copy, because a file that this
+/// process has open for writing leaks into other tests' children, and can't be executed meanwhile.
+fn copy_on_a_terminal(home: &Home, args: &str) -> Running {
+    let line = format!(
+        "cp '{}' copy && chmod 755 copy && exec ./copy {args}",
+        program().display()
+    );
+    let mut script = Command::new("script");
+    home.set_up(script.args(["-qefc", &line, "/dev/null"]));
+    Running::start(&mut script)
+}
+
+/// Waits until `text` has been printed `count` times.
+#[track_caller]
+fn await_count(terminal: &Running, text: &str, count: usize) {
+    let start = std::time::Instant::now();
+    while terminal.so_far().matches(text).count() < count {
+        assert!(
+            start.elapsed() < crate::support::PATIENCE,
+            "no {text:?} in {}",
+            terminal.so_far()
+        );
+        std::thread::sleep(std::time::Duration::from_millis(10));
+    }
+}
+
+fn replace(file: &Path) {
+    fs::remove_file(file).expect("it is there");
+    fs::write(file, "not a program").expect("a file");
+}
+
+#[test]
+fn a_lab_outlives_its_program() {
+    let home = Home::new();
+    let mut terminal = copy_on_a_terminal(&home, &format!("start {}", lab(&home, "one", 1)));
+    let copy = home.path().join("copy");
+    for round in 1..=2 {
+        await_count(&terminal, "Ready after", round);
+        if round == 1 {
+            replace(&copy);
+        }
+        let script = format!(
+            "{UNTIL_OK}until_ok 'kubectl run new --image=busybox --restart=Never -- echo running'
+             until_ok 'kubectl logs new | grep running'; kubectl logs new"
+        );
+        let ended = run(&mut home.kubedrill(["shell"]), &script).expect(0);
+        assert!(ended.stdout.starts_with("running\n"), "{ended:?}");
+        terminal.say("reboot\n");
+        await_count(&terminal, "controlplane is up again.", round);
+        run(&mut home.kubedrill(["check"]), "").expect(0);
+        if round == 1 {
+            fs::remove_file(&copy).expect("it is there");
+            run(&mut home.kubedrill(["reset", "one"]), "").expect(0);
+        }
+    }
+    terminal.say("exit\n");
+    terminal.wait().expect(0);
+}
+
+#[test]
+fn an_exam_outlives_its_program_and_a_reboot() {
+    let home = Home::new();
+    pack(&home);
+    let mut terminal = copy_on_a_terminal(&home, "exam labs/packs/trial.toml");
+    terminal.await_text("root@controlplane");
+    replace(&home.path().join("copy"));
+    terminal.say("reboot\n");
+    terminal.await_text("controlplane is up again.");
+    terminal.say("skip\n");
+    await_count(&terminal, "None.", 2);
+    terminal.say("exit\n");
+    let ended = terminal.wait();
+    assert!(
+        ended.stdout.contains("the clock keeps running"),
+        "{ended:?}"
+    );
+
+    let mut exam = home.kubedrill(["exam", "labs/packs/trial.toml", "--again"]);
+    let ended = run(&mut exam, "reboot\nnext\npoweroff\n").expect(0);
+    assert_eq!(ended.stderr.matches("is up again").count(), 2, "{ended:?}");
+}
+
+#[test]
+fn shells_reconnect_after_a_reboot() {
+    let home = Home::new();
+    let mut main = Running::on_a_small_terminal(&home, &["start", &lab(&home, "one", 1)]);
+    main.await_text("root@controlplane");
+    let mut other = Running::on_a_small_terminal(&home, &["shell", "node01"]);
+    other.await_text("root@node01");
+
+    main.say("ssh node01; echo back on $(hostname)\n");
+    main.await_text("root@node01");
+    main.say("reboot\n");
+    main.await_text("back on controlplane");
+    other.await_text("node01 is rebooting.\r\nnode01 is up again.");
+    other.say("poweroff\n");
+    let ended = other.wait().expect(0);
+    assert!(
+        ended.stdout.contains("node01 is switched off."),
+        "{ended:?}"
+    );
+
+    for (count, command) in ["systemctl reboot", "halt"].into_iter().enumerate() {
+        main.say(&format!("touch /run/gone; {command}\n"));
+        await_count(&main, "controlplane is up again.", count + 1);
+    }
+    main.say("test -e /run/gone || echo fresh $((40 + 2)); exit\n");
+    let ended = main.wait().expect(0);
+    for text in ["is rebooting.", "is switched on again.", "fresh 42"] {
+        assert!(ended.stdout.contains(text), "{text}: {ended:?}");
+    }
+}
+
+#[test]
+fn a_script_is_graded_after_its_reboot() {
+    let home = Home::new();
+    let lab = lab(&home, "one", 0);
+    let start = |script| run(&mut home.kubedrill(["start", &lab, "--discard"]), script);
+    let ended = start("reboot\necho too late\n").expect(0);
+    assert!(
+        ended
+            .stderr
+            .contains("is rebooting.\nThat ended the script."),
+        "{ended:?}"
+    );
+    assert!(!ended.stdout.contains("too late"), "{ended:?}");
+    let ended = start("poweroff\n");
+    assert!(
+        ended.stderr.contains("controlplane is switched off."),
+        "{ended:?}"
+    );
+    assert!([1, 3].contains(&ended.status), "{ended:?}");
+}
+
+#[test]
+fn tests_pass_as_an_ordinary_user() {
+    again_as_an_ordinary_user(module_path!(), &[]);
+}
