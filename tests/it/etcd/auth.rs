@@ -18,7 +18,7 @@ use testkit::Transcript;
 
 use crate::etcd::etcdctl::side::{Context, SIDES, Side};
 use crate::etcd::etcdctl::{
-    Member, UNHURRIED, authority, beside, certificate, lines, run_table, wait_for,
+    Member, UNHURRIED, authority, beside, certificate, run_table, versions, wait_for,
 };
 use rows::{CERTIFIED, COMMANDS, POSTS};
 
@@ -181,12 +181,12 @@ fn gateway_responses_match_the_reference() {
 
 #[test]
 fn request_permissions_match_3_6_and_3_7() {
-    lines::compare("auth-api", &gateway_answers);
+    versions::compare("auth-api", &gateway_answers);
 }
 
 #[test]
 fn command_permissions_match_3_6_and_3_7() {
-    lines::compare_talk("auth-commands", COMMANDS);
+    versions::compare_talk("auth-commands", COMMANDS);
 }
 
 fn gateway_answers(side: Side) -> Transcript {
